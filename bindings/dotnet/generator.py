@@ -170,14 +170,7 @@ def all_options(api: Api) -> list[str]:
             *options(api, "LockOptions", "The options of an acquire.", "ql_acquire_options",
                      {"run_key", "again", "parallel"}),
             *options(api, "JobOptions", "The options of a job, whose lock is always renewed.", "ql_acquire_options",
-                     {"renew", "slots", "permits", "shared"}),
-            "", "internal static partial class Arguments", "{",
-            f'    private const string OptionsOfSeveralWords = "{"|".join(options_of_several_words(api))}";', "}"]
-
-
-def options_of_several_words(api: Api) -> list[str]:
-    return [field.name for struct in ("ql_service_options", "ql_acquire_options") for field in api.structs[struct]
-            if "_" in field.name and field.name not in {"no_fence", *OWN_SERVICE_OPTIONS}]
+                     {"renew", "slots", "permits", "shared"})]
 
 
 def settings(api: Api) -> list[str]:

@@ -11,6 +11,7 @@
 #include <utility>
 
 #include "lib/base/error_parts.h"
+#include "lib/base/spelling.h"
 #include "lib/base/text.h"
 
 namespace quorumlock {
@@ -139,6 +140,10 @@ const detail::ErrorParts& detail::ErrorParts::of(const Error& error) noexcept {
 Error detail::wrong_argument(const char* argument, std::string text) {
     return ErrorParts{.code = Errc::invalid_argument, .text = std::move(text), .argument = argument}
         .error();
+}
+
+Error detail::wrong_option(const char* option, std::string_view complaint) {
+    return wrong_argument(option, joined({spelled(option), " ", complaint}));
 }
 
 Error detail::with_ending(const Error& error, std::string_view more) {

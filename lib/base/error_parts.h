@@ -36,6 +36,8 @@ struct ErrorParts {
 /// `argument`: the option or argument as quorumlock/c.h spells it, or one of the variables below.
 /// It must outlive the error.
 Error wrong_argument(const char* argument, std::string text);
+/// The same for an option. The message is its spelled() name, a space, and the complaint.
+Error wrong_option(const char* option, std::string_view complaint);
 inline constexpr const char* kNodesVariable = "QUORUMLOCK_NODES";
 inline constexpr const char* kLabelVariable = "QUORUMLOCK_LABEL";
 

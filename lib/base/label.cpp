@@ -5,6 +5,7 @@
 #include <quorumlock/options.h>
 
 #include "lib/base/error_parts.h"
+#include "lib/base/spelling.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::detail {
@@ -12,8 +13,8 @@ namespace quorumlock::detail {
 std::optional<Error> check_label(const char* source, std::string_view label) {
     if (label.size() <= limits::kMaxLabelBytes && is_printable(label)) return std::nullopt;
     return wrong_argument(
-        source,
-        std::format("{} must be up to 128 bytes of UTF-8 text without control characters", source));
+        source, std::format("{} must be up to 128 bytes of UTF-8 text without control characters",
+                            std::string_view(source) == kLabelVariable ? source : spelled(source)));
 }
 
 void append_labelled(std::string& text, std::string_view process, std::string_view label) {

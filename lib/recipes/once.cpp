@@ -69,7 +69,7 @@ std::optional<Error> check_invocation(const Invocation& call) {
         return wrong_argument("period", "period must be within 1 s .. 366 days");
     }
     if (options.shared) {
-        return wrong_argument("shared", "shared is on: then a job could run twice at a time");
+        return wrong_option("shared", "is on: then a job could run twice at a time");
     }
     if (options.key.size() > limits::kMaxRunKeyBytes) {
         return wrong_argument(
@@ -78,8 +78,8 @@ std::optional<Error> check_invocation(const Invocation& call) {
     }
     if (auto wrong = call.service.check_resource(call.job)) return wrong;
     if (options.parallel && options.key.empty()) {
-        return wrong_argument(
-            "parallel", "parallel needs a run key: only runs with different keys may overlap");
+        return wrong_option("parallel",
+                            "needs a run key: only runs with different keys may overlap");
     }
     if (options.parallel &&
         key_lock_name(call.job, key_hash("")).size() > limits::kMaxResourceBytes) {

@@ -24,15 +24,15 @@ namespace {
 
 std::optional<Error> check_slots(std::string_view name, int slots, int permits, bool shared) {
     using detail::wrong_argument;
+    using detail::wrong_option;
     if (slots < 1 || slots > detail::kMaxSlots)
-        return wrong_argument("slots", std::format("slots is {}; 1 .. 1000 are possible", slots));
+        return wrong_option("slots", std::format("is {}; 1 .. 1000 are possible", slots));
     if (permits < 1 || permits > slots) {
-        return wrong_argument(
-            "permits",
-            std::format("permits is {}; it must be from 1 to the number of slots, which is {}",
-                        permits, slots));
+        return wrong_option(
+            "permits", std::format("is {}; it must be from 1 to the number of slots, which is {}",
+                                   permits, slots));
     }
-    if (shared) return wrong_argument("shared", "shared is on: a slot is for one client at a time");
+    if (shared) return wrong_option("shared", "is on: a slot is for one client at a time");
     const std::size_t size = detail::slot_name(name, slots - 1).size();
     if (size <= limits::kMaxResourceBytes) return std::nullopt;
     return wrong_argument("name", std::format("the name is {} bytes too long for one with slots",

@@ -11,6 +11,7 @@
 #include "lib/base/cause_parts.h"
 #include "lib/base/label.h"
 #include "lib/base/shell_word.h"
+#include "lib/base/spelling.h"
 #include "lib/env/lasting.h"
 #include "lib/env/no_answer.h"
 #include "lib/protocol/split.h"
@@ -208,11 +209,10 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
         return {Errc::rejected_by_server, std::move(text), lines(report)};
     }
     if (met_time_limit(report)) {
-        text +=
-            "; if the servers are only slow or far away, or this process was paused, raise "
-            "node_timeout (--node-timeout), "
-            "now " +
-            short_duration(report.time_limit);
+        text += std::format(
+            "; if the servers are only slow or far away, or this process was paused, raise {} "
+            "(--node-timeout), now {}",
+            spelled("node_timeout"), short_duration(report.time_limit));
     }
     return {Errc::no_quorum, std::move(text), lines(report)};
 }
@@ -324,8 +324,8 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
     if (decision == protocol::AcquireDecision::expired) {
         const std::string why =
             report.min_validity > Nanos{0}
-                ? "less than min_validity, which is " + short_duration(report.min_validity) +
-                      ", was left of the TTL"
+                ? std::format("less than {}, which is {}, was left of the TTL",
+                              spelled("min_validity"), short_duration(report.min_validity))
                 : "the nodes took so long to answer that too little of the TTL was left";
         return {Errc::expired, "acquired too late: " + why + "; use a longer TTL", lines(report)};
     }

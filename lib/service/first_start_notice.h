@@ -1,13 +1,19 @@
 // The warning of a service that waives the quarantine for a first start. Rule G3.
 #pragma once
 
-#include <string_view>
+#include <format>
+#include <string>
+
+#include "lib/base/spelling.h"
 
 namespace quorumlock::detail {
 
-inline constexpr std::string_view kFirstStartNotice =
-    "all servers that replied have just started, and grant locks at once. If they "
-    "restarted and lost their data, earlier locks may still be in use. To wait for these "
-    "to expire, set restart_guard (--restart-guard) to strict";
+inline std::string first_start_notice() {
+    return std::format(
+        "all servers that replied have just started, and grant locks at once. If they "
+        "restarted and lost their data, earlier locks may still be in use. To wait for these "
+        "to expire, set {} (--restart-guard) to strict",
+        spelled("restart_guard"));
+}
 
 }  // namespace quorumlock::detail

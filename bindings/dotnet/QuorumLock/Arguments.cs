@@ -8,7 +8,7 @@ using static QuorumLock.Native;
 namespace QuorumLock;
 
 /// <summary>Converts values for the library, which checks their bounds, and converts its results.</summary>
-internal static partial class Arguments
+internal static class Arguments
 {
     private const DynamicallyAccessedMemberTypes Constructors = DynamicallyAccessedMemberTypes.PublicConstructors | DynamicallyAccessedMemberTypes.NonPublicConstructors;
     private static readonly UTF8Encoding Strict = new(false, throwOnInvalidBytes: true);
@@ -47,12 +47,6 @@ internal static partial class Arguments
 
     public static string Decode(byte[] text) => Encoding.UTF8.GetString(text, 0, Array.IndexOf(text, (byte)0));
 
-    public static string Pascal(string name) => Regex.Replace(name, "(?:^|_)([a-z])", letter => letter.Groups[1].Value.ToUpperInvariant());
-
-    /// <summary>Turns max_ttl in a message of the library into MaxTtl. Names of locks and keys stay as they are.</summary>
-    public static string WithOptionNames(string message) =>
-        Regex.Replace(message, $@"(?<=^|[ (])(?:renew\.(?=max_hold))?({OptionsOfSeveralWords}|renew\.every)(?=$|[ ,;)]|\.(?:\s|$))", found => Pascal(found.Groups[1].Value.Replace('.', '_')));
-
     /// <summary>Reads structs until <paramref name="at"/> returns null.</summary>
     public static IEnumerable<T> All<[DynamicallyAccessedMembers(Constructors)] T>(Func<nuint, nint> at) where T : struct
     {
@@ -77,11 +71,6 @@ internal sealed record Parameters(string Name = "name", string Ttl = "ttl")
         _ => string.Concat(argument.Split('_').Select((word, i) => i == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..])),
     };
 
-    /// <summary>The message about a wrong argument begins with its name, after that of the lock. This puts in the caller's spelling.</summary>
-    public string Reword(string message, string argument) => argument switch
-    {
-        "ttl" => Regex.Replace(message, "(?<=^|: )ttl(?= )", Ttl),
-        "prefix" or "label" or "wait" or "slots" or "permits" or "shared" or "parallel" => Regex.Replace(message, $"(?<=^|: ){argument}(?= )", Arguments.Pascal(argument)),
-        _ => message,
-    };
+    /// <summary>The library spells the options itself, but does not know that one method has another name for the TTL.</summary>
+    public string Reword(string message, string argument) => argument == "ttl" ? Regex.Replace(message, "(?<=^|: )ttl(?= )", Ttl) : message;
 }

@@ -23,7 +23,7 @@ public sealed class LockException : Exception
     public TimeSpan? HolderRemaining { get; init; }
 
     internal static Exception Of(in ql_error error, Parameters parameters) =>
-        new LockException(error.code, Arguments.WithOptionNames(Arguments.Decode(error.message))).Translate(parameters, Arguments.Decode(ql_argument_in(error)));
+        new LockException(error.code, Arguments.Decode(error.message)).Translate(parameters, Arguments.Decode(ql_argument_in(error)));
 
     /// <summary>The exception that .NET has for this error, if it has one.</summary>
     internal Exception Translate(Parameters parameters, string argument, CancellationToken cancellationToken = default) => Code switch

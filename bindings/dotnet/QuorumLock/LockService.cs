@@ -27,6 +27,7 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         if (settings.OnEvent is not null) native.events = settings.Debug ? ql_event_mode.EventsDebug : ql_event_mode.EventsQueue;
         native.password_requests = settings.PasswordProvider is null ? 0 : 1;
         native.node_timeout_inherited = settings.NodeTimeoutInherited ? 1 : 0;
+        ql_spell_options(ql_spelling.SpellDotnet);
         service = ql_open(servers is null ? null : ConnectionString.ToUris(servers), native, out var error);
         if (service.IsInvalid) throw LockException.Of(error, new Parameters(nameof(servers)));
         nint ended = ql_await_closed(service); // Keeps the service's thread, events and passwords going for work that outlasts a close.
@@ -141,7 +142,7 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     {
         while (await Ticket.AnswerAsync(Ticket.WaitAsync(ql_await_event(service)), LockError.Closed).ConfigureAwait(false))
         {
-            while (ql_next_event(service, out var its) == 1) Report(new LockEvent(its.kind, its.level, Known(Decode(its.name)), WithOptionNames(Decode(its.message))));
+            while (ql_next_event(service, out var its) == 1) Report(new LockEvent(its.kind, its.level, Known(Decode(its.name)), Decode(its.message)));
         }
     }
 

@@ -15,7 +15,7 @@ internal readonly struct Ticket : IDisposable
 
     public LockError Code => ql_result(Pointer);
 
-    public string Message => Arguments.WithOptionNames(Arguments.Decode(ql_message(Pointer)));
+    public string Message => Arguments.Decode(ql_message(Pointer));
 
     /// <summary>
     /// Waits for an operation that this thread has just started. A cancellation does not end the wait: the library decides

@@ -7,6 +7,7 @@
 #include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 #include "lib/base/line_end.h"
+#include "lib/base/spelling.h"
 
 namespace quorumlock::nodes {
 
@@ -287,10 +288,10 @@ Ticket DaprNode::ask(const Ask& ask, AnswerEvents& to, std::uint32_t tag) {
     } else if (!ready()) {
         answer_later(asker, why_not_ready());
     } else if (acquires_.size() >= options_.max_backlog) {
-        answer_later(asker, {CauseClass::unresponsive,
-                             "too far behind: " + std::to_string(acquires_.size()) +
-                                 " locks are asked for (max_backlog is " +
-                                 std::to_string(options_.max_backlog) + ")"});
+        answer_later(asker,
+                     {CauseClass::unresponsive,
+                      std::format("too far behind: {} locks are asked for ({} is {})",
+                                  acquires_.size(), spelled("max_backlog"), options_.max_backlog)});
     } else {
         auto acquire = std::make_unique<Acquire>(*this);
         acquire->asker = asker;

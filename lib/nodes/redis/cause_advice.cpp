@@ -3,6 +3,7 @@
 #include <chrono>
 #include <format>
 
+#include "lib/base/spelling.h"
 #include "lib/base/text.h"
 
 namespace quorumlock::nodes {
@@ -77,12 +78,12 @@ std::string failure_advice(const CauseParts& parts) {
 std::string advice_for(const CauseParts& parts, Nanos limit) {
     if (!is_timeout(parts.failure)) return failure_advice(parts);
     return std::format(
-        "{}{}; to wait longer, raise connect_timeout (--connect-timeout), now {}; it is an option "
+        "{}{}; to wait longer, raise {} (--connect-timeout), now {}; it is an option "
         "of the service, and is ignored in a URI",
         parts.never_sent
             ? std::format("if it wants TLS, use rediss{}://; otherwise ", parts.scheme_suffix)
             : "",
-        failure_advice(parts), short_duration(limit));
+        failure_advice(parts), spelled("connect_timeout"), short_duration(limit));
 }
 
 /// What to check besides the advice for the failure itself.

@@ -1,11 +1,20 @@
 // What a node says about a server whose restarts or failovers it cannot see. Rules G6 and G9.
 #pragma once
 
+#include <format>
+#include <string>
+#include <string_view>
+
+#include "lib/base/spelling.h"
+
 namespace quorumlock::nodes {
 
-inline constexpr const char* kUnguarded =
-    " in INFO, so strict would miss a restart or failover. Allow INFO or use another server, or "
-    "accept the risk: set restart_guard (--restart-guard) to auto";
+inline std::string unguarded_text(std::string_view hidden) {
+    return std::format(
+        "does not report {} in INFO, so strict would miss a restart or failover. Allow INFO or use "
+        "another server, or accept the risk: set {} (--restart-guard) to auto",
+        hidden, spelled("restart_guard"));
+}
 inline constexpr const char* kUnsureOfDatabase =
     "seems to be behind a proxy, which may forget the database, and refuses SELECT in a script, so "
     "strict refuses it. Allow EVAL and SELECT, or use database 0 with a prefix";

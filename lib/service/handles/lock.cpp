@@ -1,10 +1,12 @@
 // The Lock handle: reads the lease's atomic members, and sends everything else to the loop.
 #include <algorithm>
+#include <format>
 #include <memory>
 #include <utility>
 
 #include <quorumlock/lock.h>
 
+#include "lib/base/spelling.h"
 #include "lib/base/text.h"
 #include "lib/env/system.h"
 #include "lib/service/handles/service_ref.h"
@@ -263,8 +265,9 @@ void Lock::detach() noexcept {
     if (!detail::ServiceRef::check_detach(*this)) return detail::Core::detach(*this);
     lease_->keep->post([&core = lease_->keep->core()] {
         core.notice(
-            "a lock was not detached: strict guards a lock that no program looks after only for "
-            "max_ttl, and this one has more time left");
+            std::format("a lock was not detached: strict guards a lock that no program looks after "
+                        "only for {}, and this one has more time left",
+                        spelled("max_ttl")));
     });
 }
 

@@ -1,11 +1,13 @@
 #include "lib/service/loop/core.h"
 
 #include <algorithm>
+#include <format>
 #include <string>
 #include <utility>
 
 #include "lib/base/bounds.h"
 #include "lib/base/check.h"
+#include "lib/base/spelling.h"
 #include "lib/env/secrets.h"
 #include "lib/service/errors.h"
 #include "lib/service/first_start_notice.h"
@@ -26,14 +28,21 @@ constexpr Nanos kGrace = std::chrono::milliseconds(100);
 /// How often a call checks whether the nodes have reconnected after a pause of the process.
 constexpr Nanos kRecheckStep = std::chrono::milliseconds(5);
 
-constexpr std::string_view kRestartNotice =
-    "the only server has just restarted, and grants locks at once. If it lost its data, a lock may "
-    "now have two holders. To wait after a restart instead, set restart_guard (--restart-guard) to "
-    "strict";
-constexpr std::string_view kFailoverNotice =
-    "the only server has just been promoted or replaced, and grants locks at once. If it lacks a "
-    "lock of the former primary, that lock may now have two holders. To wait after a failover "
-    "instead, set restart_guard (--restart-guard) to strict";
+std::string restart_notice() {
+    return std::format(
+        "the only server has just restarted, and grants locks at once. If it lost its data, a lock "
+        "may now have two holders. To wait after a restart instead, set {} (--restart-guard) to "
+        "strict",
+        spelled("restart_guard"));
+}
+
+std::string failover_notice() {
+    return std::format(
+        "the only server has just been promoted or replaced, and grants locks at once. If it lacks "
+        "a lock of the former primary, that lock may now have two holders. To wait after a "
+        "failover instead, set {} (--restart-guard) to strict",
+        spelled("restart_guard"));
+}
 
 /// Rule G5: the service begins to run, so the holders' head start is over even if it was cut short.
 void end_head_start(Context& context) {
@@ -43,7 +52,7 @@ void end_head_start(Context& context) {
                                      [](const auto& node) { return node->settled(); });
     if (!settled || end <= context.env().event_now()) return;
     if (quarantines.waives_all()) context.node(0).end_quarantine();
-    if (quarantines.decide_first_start(end)) context.notice(kFirstStartNotice);
+    if (quarantines.decide_first_start(end)) context.notice(first_start_notice());
 }
 
 /// Tests use memory nodes on purpose, so only an observer is notified of these.
@@ -141,7 +150,7 @@ nodes::Admission Core::on_handshake(int index, const nodes::ServerIdentity& iden
     const NodeSet trusted = context_.servers().trusted_clocks();
     context_.all_nodes().each([&](int i) { context_.node(i).trust_clock(trusted.has(i)); });
     if (admission.refused.kind == CauseClass::none) restarts_.on_handshake(index, identity);
-    if (admission.waived) context_.notice(identity.replaced ? kFailoverNotice : kRestartNotice);
+    if (admission.waived) context_.notice(identity.replaced ? failover_notice() : restart_notice());
     if (context_.life.keeps_locks()) gauges_.update();
     return admission;
 }

@@ -22,6 +22,38 @@
 namespace quorumlock::testing {
 namespace {
 
+TEST(CSpelling, messages_spell_options_as_the_language_does_and_leave_names_alone) {
+    const auto messages = [](ql_spelling spelling) {
+        ql_spell_options(spelling);
+        ql_service_options options{};
+        options.size = sizeof options;
+        options.retry_delay_max = -1;
+        ql_error error;
+        EXPECT_EQ(ql_open("memory:", &options, &error), nullptr);
+        EXPECT_STREQ(ql_argument_in(&error), "retry_delay_max");
+        ql_service* const service = ql_open("memory:", nullptr, nullptr);
+        ql_acquire_options acquire{};
+        acquire.size = sizeof acquire;
+        acquire.renew_every = 3'600'000;
+        ql_ticket* const ticket = ql_acquire(service, "max_ttl", &acquire);
+        ql_wait(ticket, -1);
+        const std::string both = std::string(error.message) + "\n" + ql_message(ticket);
+        ql_ticket_free(ticket);
+        ql_service_free(service);
+        ql_spell_options(QL_SPELL_C);
+        return both;
+    };
+    using ::testing::ContainsRegex;
+    EXPECT_THAT(messages(QL_SPELL_C),
+                ContainsRegex("^retry_delay_max is .*\nmax_ttl: renew.every is"));
+    EXPECT_THAT(messages(QL_SPELL_JAVASCRIPT),
+                ContainsRegex("^retryDelayMax is .*\nmax_ttl: renew.every is"));
+    EXPECT_THAT(messages(QL_SPELL_JAVA),
+                ContainsRegex("^retryDelayMax is .*\nmax_ttl: renewEvery is"));
+    EXPECT_THAT(messages(QL_SPELL_DOTNET),
+                ContainsRegex("^RetryDelayMax is .*\nmax_ttl: RenewEvery is"));
+}
+
 class CBinding : public ::testing::Test {
   protected:
     CBinding() { open(QL_GUARD_AUTOMATIC); }

@@ -323,7 +323,8 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     if (flags.wait_ready) allow_no_recent_start(settings->service);
     notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
     // Nobody had locks on the servers of `cluster up` before.
-    if (are_for_trials(settings->nodes)) notices->omitted.emplace_back(detail::kFirstStartNotice);
+    if (are_for_trials(settings->nodes))
+        notices->omitted.emplace_back(detail::first_start_notice());
     settings->service.observer = std::move(notices);
     auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
                                         nullptr, !is_strict);

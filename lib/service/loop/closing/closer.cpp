@@ -2,9 +2,11 @@
 
 #include <algorithm>
 #include <chrono>
+#include <format>
 #include <string>
 #include <utility>
 
+#include "lib/base/spelling.h"
 #include "lib/service/loop/acquiring/adopter.h"
 #include "lib/service/loop/holding/held_locks.h"
 #include "lib/service/loop/servers/password_requests.h"
@@ -263,8 +265,9 @@ void Closer::reply() {
             warn_of_lingering();
         if (is_minority(unconfirmed_)) return operations_.complete(each, Result<void>());
         operations_.fail(each, Error(Errc::timed_out,
-                                     "closed, but some locks may stay until they expire: not "
-                                     "every node answered within drain_timeout",
+                                     std::format("closed, but some locks may stay until they "
+                                                 "expire: not every node answered within {}",
+                                                 spelled("drain_timeout")),
                                      unconfirmed_));
     });
 }

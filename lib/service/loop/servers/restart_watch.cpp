@@ -75,7 +75,7 @@ void RestartWatch::review() {
                                      [](const auto& node) { return node->settled(); });
     if (settled && quarantines.decide_first_start(now)) {
         must_share_ = true;
-        context_.notice(kFirstStartNotice);
+        context_.notice(first_start_notice());
     }
     const Instant head_start_end = quarantines.head_start_end(now);
     if (head_start_end > now) env_.arm(head_start_timer_, head_start_end);

@@ -1,5 +1,7 @@
 #include "lib/service/loop/servers/server_risks.h"
 
+#include "lib/base/spelling.h"
+
 namespace quorumlock::detail {
 
 std::vector<std::string> risks_of(const std::string& label, const nodes::ServerIdentity& server,
@@ -16,13 +18,12 @@ std::vector<std::string> risks_of(const std::string& label, const nodes::ServerI
             server.eviction_policy.empty()
                 ? " It may also evict locks: its maxmemory-policy is unknown."
                 : "";
-        risks.push_back(label + " does not report " + std::string(server.hidden) +
-                        " in INFO, so a restart or failover may go unnoticed"
-                        ". It then gets no quarantine, and a lock may have two holders."
-                        " If its clock is behind afterwards, a fencing token may be too small." +
-                        eviction +
-                        " Setting restart_guard (--restart-guard) to off hides this warning, but "
-                        "no server has a quarantine then");
+        risks.push_back(std::format(
+            "{} does not report {} in INFO, so a restart or failover may go unnoticed. It then "
+            "gets no quarantine, and a lock may have two holders. If its clock is behind "
+            "afterwards, a fencing token may be too small.{} Setting {} (--restart-guard) to off "
+            "hides this warning, but no server has a quarantine then",
+            label, server.hidden, eviction, spelled("restart_guard")));
     }
     if (server.unsure_of_database) {
         risks.push_back(label +

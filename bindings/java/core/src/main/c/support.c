@@ -13,6 +13,7 @@ struct jni_block {
 /* Not a shutdown hook: those run beside the application's own, which may still work under a lock.
  * When the C library exits, the JVM has stopped all Java threads. */
 JNIEXPORT jint JNICALL JNI_OnLoad(JavaVM *vm, void *reserved) {
+    ql_spell_options(QL_SPELL_JAVA);
     return quorumlock_at_exit(ql_close_all) == 0 ? JNI_VERSION_1_8 : JNI_ERR;
 }
 

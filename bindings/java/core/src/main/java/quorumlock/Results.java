@@ -4,21 +4,19 @@ import java.time.Duration;
 import java.time.Instant;
 import java.util.ArrayList;
 import java.util.List;
-import java.util.Locale;
 import java.util.Map;
 import java.util.Optional;
 import java.util.OptionalInt;
 import java.util.TreeMap;
 import java.util.function.Function;
 import java.util.function.IntFunction;
-import java.util.regex.Pattern;
 import java.util.stream.Collectors;
 import java.util.stream.Stream;
 
 /** Reads a ticket that is done. Each reader throws if the operation has failed. */
 final class Results {
-    /** An option, as the library's messages spell it. */
-    private static final Pattern OPTION = Pattern.compile("\\b(renew\\.every|renew\\.max_hold|" + Native.OPTION_NAMES + ")\\b");
+    /** The parameters that a message does not name, because it describes their value in its own words. */
+    private static final Map<String, String> UNNAMED = Map.of("name", "name", "uris", "uris", "handover", "handover", "run_key", "runKey");
 
     private Results() {}
 
@@ -41,13 +39,7 @@ final class Results {
         if (code != Native.QL_INVALID_ARGUMENT) {
             throw new LockException(ErrorCode.values()[code - 1], message);
         }
-        String parameter = camelCase(argument);
-        String text = OPTION.matcher(message).replaceAll(found -> camelCase(found.group().replace('.', '_').replace("renew_max", "max")));
-        throw new IllegalArgumentException(text.contains(parameter) ? text : parameter + ": " + text);
-    }
-
-    private static String camelCase(String name) {
-        return Pattern.compile("_(.)").matcher(name).replaceAll(found -> found.group(1).toUpperCase(Locale.ROOT));
+        throw new IllegalArgumentException(UNNAMED.containsKey(argument) ? UNNAMED.get(argument) + ": " + message : message);
     }
 
     static Inspection inspection(long ticket) {
