@@ -29,10 +29,11 @@ TlsStream::~TlsStream() {
 
 /// Sends close_notify, but only if nothing else is waiting to be sent. Bytes that had not been sent
 /// when the user destroyed the stream were reported as unsent, so they must not be sent now.
-void TlsStream::say_goodbye() noexcept {
+void TlsStream::say_goodbye() noexcept try {
     if (state_ != State::open || lower_.sent() != lower_.accepted()) return;
     filter_->end();
     lower_.flush_now();
+} catch (const std::bad_alloc&) {  // Only the text of a failed write allocates.
 }
 
 void TlsStream::shut() noexcept {

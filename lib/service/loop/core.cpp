@@ -6,6 +6,7 @@
 #include <utility>
 
 #include "lib/base/bounds.h"
+#include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
 #include "lib/base/spelling.h"
 #include "lib/env/secrets.h"
@@ -42,6 +43,14 @@ std::string failover_notice() {
         "a lock of the former primary, that lock may now have two holders. To wait after a "
         "failover instead, set {} (--restart-guard) to strict",
         spelled("restart_guard"));
+}
+
+/// Changes the parts too, because `doctor` writes its text from them.
+void append_to(std::string& text, std::shared_ptr<const CauseParts>& parts, std::string_view more) {
+    CauseParts longer = CauseParts::of({CauseClass::none, text, parts});
+    longer.append(more);
+    text = longer.text();
+    parts = std::make_shared<CauseParts>(std::move(longer));
 }
 
 /// Rule G5: the service begins to run, so the holders' head start is over even if it was cut short.
@@ -321,7 +330,7 @@ void Core::list_nodes(OperationState& operation) {
         const int index = static_cast<int>(all.size());
         if (s.quarantined > Nanos{0} &&
             context_.servers().quarantines().is_lengthened(index, env_.event_now())) {
-            s.cause.text += long_quarantine_text(settings_.options);
+            append_to(s.cause.text, s.cause.parts, long_quarantine_text(settings_.options));
         }
         if (!s.ready) {
             const CauseClass kind =
@@ -337,7 +346,8 @@ void Core::list_nodes(OperationState& operation) {
     const auto first =
         std::ranges::find_if(all, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; });
     if (first != all.end())
-        first->cause += context_.servers().restart_advice(unready, env_.event_now());
+        append_to(first->cause, first->parts,
+                  context_.servers().restart_advice(unready, env_.event_now()));
     operations_.complete(operation, Result<std::vector<NodeInfo>>(std::move(all)));
 }
 

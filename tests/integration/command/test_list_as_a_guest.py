@@ -25,6 +25,14 @@ def test_the_keys_of_a_cache_stay_idle(servers):
     assert idle() >= 3
 
 
+def test_a_refused_key_gets_the_advice_to_name_it(servers):
+    output_of(COMMAND, "acquire", "a", "--nodes", servers.nodes)
+    servers.command("ACL", "SETUSER", "guest", "on", ">word", "~other*", "+@all")
+    ended = subprocess.run([COMMAND, "list", "--nodes", servers.nodes.replace("redis://", "redis://guest:word@")],
+                           capture_output=True, text=True, check=False)
+    assert "quorumlock doctor --resource NAME" in ended.stderr
+
+
 def test_a_cluster_is_listed_as_a_whole_also_across_a_failover():
     with deployments.running(deployments.Cluster) as cluster:
         command = [COMMAND, "--nodes", cluster.uri]

@@ -106,7 +106,7 @@ class LockList {
         std::vector<NodeReport> all;
         for (const auto& each : searches_.servers()) {
             if (each.cause.kind == CauseClass::none) continue;
-            all.push_back({each.label, NodeVote::failed, each.cause.text});
+            all.push_back({each.label, NodeVote::failed, each.cause.text, {}, each.cause.parts});
         }
         return all;
     }

@@ -365,7 +365,8 @@ Result<void> need_quorum(const std::vector<NodeInfo>& nodes) {
     for (const NodeInfo& info : nodes) {
         const CauseClass kind =
             info.quarantined > Nanos{0} ? CauseClass::quarantined : CauseClass::none;
-        if (!info.ready) missing.push_back({info.node, NodeVote::failed, info.cause, kind});
+        if (!info.ready)
+            missing.push_back({info.node, NodeVote::failed, info.cause, kind, info.parts});
     }
     return too_few(ready, nodes.size(), "are ready", std::move(missing));
 }

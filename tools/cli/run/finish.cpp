@@ -113,7 +113,7 @@ std::vector<NodeReport> ask_servers(LockService& service, const std::vector<Lock
     if (!seen) return reports;
     for (const NodeInspection& node : seen->nodes) {
         if (!node.answered) {
-            reports.push_back({node.node, NodeVote::failed, node.cause});
+            reports.push_back({node.node, NodeVote::failed, node.cause, {}, node.parts});
         } else if (node.present && node.token == lock.token()) {
             reports.push_back({node.node, NodeVote::granted, "still holds this lock"});
         } else if (node.token == kReaders.view()) {

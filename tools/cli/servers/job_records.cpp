@@ -156,7 +156,7 @@ class RecordScan final : private nodes::QuestionEvents {
     void end(Cause cause) {
         questions_.stop();
         if (in_cluster_ && cause.kind != CauseClass::none) {
-            cause.text = questions_.uri().label + ": " + cause.text;
+            cause = with_lead(questions_.uri().label + ": ", cause);
         }
         all_.end_one(failure_, cause);
     }
@@ -235,8 +235,8 @@ Result<RecordSearch> scan_for_records(const Settings& settings, bool every_scope
     if (all.open > 0) loop.run();
     for (std::size_t i = 0; i < failures.size(); ++i) {
         if (failures[i].kind == CauseClass::none) continue;
-        all.found.failed.push_back(
-            {(*uris)[i].label, NodeVote::failed, failures[i].text, failures[i].kind});
+        all.found.failed.push_back({(*uris)[i].label, NodeVote::failed, failures[i].text,
+                                    failures[i].kind, failures[i].parts});
     }
     return std::move(all.found);
 }

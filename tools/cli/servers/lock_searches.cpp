@@ -6,6 +6,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "tools/cli/servers/lock_search.h"
 #include "tools/cli/servers/uris.h"
@@ -49,7 +50,7 @@ class NodeSearch final : private nodes::SeedQuestion::Events {
             all.searched = all.searched && each.searched();
             if (each.cause().kind == CauseClass::none) continue;
             all.cause = each.cause();
-            if (slots_) all.cause.text.insert(0, each.label() + ": ");
+            if (slots_) all.cause = with_lead(each.label() + ": ", all.cause);
         }
         return all;
     }

@@ -15,7 +15,7 @@ import java.util.stream.Stream;
 
 /** Reads a ticket that is done. Each reader throws if the operation has failed. */
 final class Results {
-    /** The parameters that a message does not name, because it describes their value in its own words. */
+    /** The parameters that a message may not name, because it describes their value in its own words. */
     private static final Map<String, String> UNNAMED = Map.of("name", "name", "uris", "uris", "handover", "handover", "run_key", "runKey");
 
     private Results() {}
