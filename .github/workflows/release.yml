@@ -32,7 +32,7 @@ jobs:
     steps:
       - uses: actions/checkout@v7
         with:
-          fetch-depth: ${{ matrix.script == 'run lint' && '0' || '1' }} # The linters find the exempt files in the history.
+          fetch-depth: 0 # The linters and the upgrade tests read the history.
           persist-credentials: false
       - run: sudo rm -rf /usr/local/lib/android # The job needs about all the disk space that a runner promises.
       - run: docker build --tag quorumlock-dev .devcontainer

@@ -204,7 +204,7 @@ internal sealed class Scenario
     private string Describe(Inspection seen) => Text("do") switch
     {
         "usage" => Json(new object?[] { seen.SlotsInUse, seen.Waiting }),
-        // A released program may compare the result with one that it has constructed.
+        // A program may compare the result with one that it has constructed.
         "label" => OkOr($"{seen}", seen.Label == (string?)step["is"] && seen == seen with { Label = null }),
         "inspect" => OkOr($"{seen}", seen.Holder == (step["holder"] is null ? null : held[Text("holder")].Token)),
         _ => OkOr($"{seen}", seen.Holder is not null && seen.Remaining >= Time(step["between"]![0]) && seen.Remaining <= Time(step["between"]![1])),
