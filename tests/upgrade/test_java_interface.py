@@ -15,9 +15,9 @@ pytestmark = [pytest.mark.full, pytest.mark.full_weekly]
 # What all four artifacts need. Of Spring Boot 4, that is only the health package.
 FRAMEWORKS = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.boot:spring-boot-starter-actuator:3.5.16",
               "org.springframework.boot:spring-boot-starter-data-redis:3.5.16", "org.springframework.boot:spring-boot:3.5.16",
-              "org.springframework.integration:spring-integration-core:6.5.10", "org.springframework.boot:spring-boot-health:4.2.0")
+              "org.springframework.integration:spring-integration-core:6.5.10", "org.springframework.boot:spring-boot-health:4.2.1")
 # The registry is compiled against this.
-INTEGRATION_7 = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.integration:spring-integration-core:7.2.0")
+INTEGRATION_7 = ("net.javacrumbs.shedlock:shedlock-core:6.6.1", "org.springframework.integration:spring-integration-core:7.2.1")
 JAPICMP = "com.github.siom79.japicmp:japicmp:0.27.0"
 
 

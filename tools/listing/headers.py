@@ -1,5 +1,6 @@
 """The C++ and C interfaces, as clang reads them."""
 
+import itertools
 import json
 import re
 import subprocess
@@ -49,12 +50,14 @@ def function(node: Node, name: str) -> Entries:
 
 
 def members(scope: Node, prefix: str) -> Entries:
-    is_visible = scope.get("tagUsed") != "class"
+    is_visible, positions = scope.get("tagUsed") != "class", itertools.count()
     for node in scope.get("inner", []):
         if node["kind"] == "AccessSpecDecl":
             is_visible = node["access"] != "private"
         elif is_visible and not node.get("isImplicit") and "parentDeclContextId" not in node:
             yield from declaration(node, prefix)
+            if node["kind"] == "FieldDecl" and "name" in node:  # Initialisers rely on the order, with or without names.
+                yield f"{prefix}{node['name']} is field {next(positions)}", ""
 
 
 def declaration(node: Node, prefix: str) -> Entries:

@@ -273,6 +273,8 @@ def test_an_acl_is_sufficient_for_each_kind_of_lock(acl, servers):
     for line in (f"extend orders:8 {token}", "inspect orders:8", "leader orders:8", "nodes", f"release orders:8 {token}",
                  "acquire orders:8 --wait 1m", "break orders:8 --yes"):
         call(nodes, line)
+    doctor = subprocess.run([COMMAND, "--nodes", nodes, *PATIENT, "doctor", "--resource", "orders:9"], capture_output=True, check=False)
+    assert doctor.returncode < 2, doctor.stdout
 
 
 @acls(r"\+setrange")
