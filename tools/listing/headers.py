@@ -56,7 +56,7 @@ def members(scope: Node, prefix: str) -> Entries:
             is_visible = node["access"] != "private"
         elif is_visible and not node.get("isImplicit") and "parentDeclContextId" not in node:
             yield from declaration(node, prefix)
-            if node["kind"] == "FieldDecl" and "name" in node:  # Initialisers rely on the order, with or without names.
+            if node["kind"] == "FieldDecl" and not node.get("name", "gmock").startswith("gmock"):  # Initialisers rely on the order.
                 yield f"{prefix}{node['name']} is field {next(positions)}", ""
 
 
