@@ -68,7 +68,7 @@ class Container:
         self.log = network.directory / f"{name}-{number}.log"
         files = {"etc/hosts": network.hosts, "usr/local/bin/quorumlock": COMMAND,
                  "dev/null": "/dev/null", "dev/urandom": "/dev/urandom"}
-        # An image's command is built by Debian's compiler, but this one needs the runtime of ours.
+        # An image's command contains its C++ runtime, but this one needs that of our compiler.
         for library, path in re.findall(r"(lib(?:stdc\+\+|gcc_s)\S+) => (\S+)", output_of("ldd", COMMAND)):
             files[f"usr/local/lib/{library}"] = path
         environment = {"LD_LIBRARY_PATH": "/usr/local/lib", **environment}

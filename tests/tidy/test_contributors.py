@@ -20,4 +20,4 @@ def test_the_dev_preset_has_a_command_for_every_file(tmp_path):
     sources = {path for directory in ("lib", "tools", "tests", "examples", "benchmarks", "bindings")
                for pattern in ("*.cpp", "*.c") for path in (ROOT / directory).rglob(pattern)}
     sources.remove(ROOT / "examples/grpc/server.cpp")  # It is a project of its own.
-    assert {path for path in sources - known if path.parent != ROOT / "lib/env/os/windows"} == set()  # Only MinGW compiles these.
+    assert {path for path in sources - known if path.parent != ROOT / "lib/env/os/windows"} == set()  # Only the build for Windows compiles these.
