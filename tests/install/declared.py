@@ -1,7 +1,5 @@
 """What the public headers declare, under the names that `nm --demangle` prints."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 

@@ -1,7 +1,5 @@
 """What a user's program may bring: other libraries and compilers, from conda-forge and Debian. They stay in the cache."""
 
-from __future__ import annotations
-
 import shutil
 import sys
 from pathlib import Path

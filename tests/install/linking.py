@@ -1,7 +1,5 @@
 """Installs the library in its several forms, and builds and runs programs against them."""
 
-from __future__ import annotations
-
 import dataclasses
 import fcntl
 import os

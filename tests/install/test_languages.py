@@ -1,7 +1,5 @@
 """Programs in C, in older C++, and with libc++."""
 
-from __future__ import annotations
-
 import json
 import re
 from pathlib import Path

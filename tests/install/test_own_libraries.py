@@ -1,7 +1,5 @@
 """A program has its own hiredis, TLS library, libuv or nlohmann-json, and links quorumlock in either order."""
 
-from __future__ import annotations
-
 import dataclasses
 import re
 from collections.abc import Iterator

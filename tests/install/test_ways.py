@@ -4,8 +4,6 @@ The packages come from $PKG (build/packages, which `tools/package --all` fills),
 Unless $CMAKE_ARGS is set, nothing is optimised.
 """
 
-from __future__ import annotations
-
 import os
 import pathlib
 import platform

@@ -5,7 +5,7 @@ With a PROGRAM, it runs that beside the servers and exits with its code. QUORUML
 Without one, it prints the servers as a line of JSON, and stops them when stdin is closed.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # The workflow for Windows runs this with Ubuntu's older Python.
 
 import argparse
 import contextlib

@@ -1,7 +1,5 @@
 """Compiles this project for a target."""
 
-from __future__ import annotations
-
 import hashlib
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Downloads Debian's packages from the machine's own apt sources, with private lists. Needs no root."""
 
-from __future__ import annotations
-
 import dataclasses
 import fcntl
 import functools

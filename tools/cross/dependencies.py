@@ -1,7 +1,5 @@
 """Builds static OpenSSL, libuv and hiredis for a target. Each function returns a prefix with include/ and lib/."""
 
-from __future__ import annotations
-
 import shutil
 from collections.abc import Callable
 from pathlib import Path

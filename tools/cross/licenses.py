@@ -1,7 +1,5 @@
 """Writes the names, versions and licences of all that is linked into a package."""
 
-from __future__ import annotations
-
 import re
 import shutil
 from pathlib import Path

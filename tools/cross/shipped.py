@@ -7,8 +7,6 @@ LLVM's tools read each binary's name, dependencies and exports. No binary may ne
 --portable  also demands the pinned sources, and no dependency but the operating system. Debian packages are exempt.
 """
 
-from __future__ import annotations
-
 import dataclasses
 import re
 import shutil

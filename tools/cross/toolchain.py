@@ -1,7 +1,5 @@
 """The targets, and their compilers. Zig brings clang, libc++ and each target's C library."""
 
-from __future__ import annotations
-
 import dataclasses
 import functools
 import re

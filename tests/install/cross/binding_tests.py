@@ -7,7 +7,7 @@ usage: binding_tests.py python DIRECTORY INTERPRETER...     The interpreter has 
 The tests are copied into DIRECTORY. The interpreter may be one of Windows, called from WSL or through Wine.
 """
 
-from __future__ import annotations
+from __future__ import annotations  # The workflow for Windows runs this with Ubuntu's older Python.
 
 import contextlib
 import json

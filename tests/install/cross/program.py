@@ -4,7 +4,7 @@
 usage: program.py COMMAND...
 """
 
-from __future__ import annotations
+from __future__ import annotations  # The workflow for Windows runs this with Ubuntu's older Python.
 
 import subprocess
 import sys

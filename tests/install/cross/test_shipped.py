@@ -1,7 +1,5 @@
 """The formats of the shipped binaries, and the checker that reads them."""
 
-from __future__ import annotations
-
 import tarfile
 from pathlib import Path
 
