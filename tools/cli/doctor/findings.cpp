@@ -2,9 +2,10 @@
 
 #include <algorithm>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
-#include "lib/nodes/redis/cause_advice.h"
 #include "tools/cli/cluster/server.h"
+#include "tools/cli/servers/diagnosis.h"
 
 namespace quorumlock::cli {
 namespace {
@@ -101,7 +102,7 @@ void judge_cluster(int index, const DoctorNode& node, const DoctorTerms& terms, 
 
 Finding diagnosed(int node, const char* check, const std::string& lead, const Cause& cause,
                   const DoctorTerms& terms) {
-    const auto [facts, advice] = nodes::diagnosis_of(cause, terms.service.connect_timeout);
+    const auto [facts, advice] = facts_and_advice(cause, terms.service.connect_timeout);
     const FailureCode failure = failure_of(cause);
     // Some causes give their advice in mid-sentence.
     return {.node = node,

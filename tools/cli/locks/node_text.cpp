@@ -8,8 +8,9 @@
 
 #include <nlohmann/json.hpp>
 
-#include "lib/nodes/redis/cause_advice.h"
+#include "lib/base/cause_parts.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/servers/diagnosis.h"
 #include "tools/cli/servers/redis_facts.h"
 
 namespace quorumlock::cli {
@@ -39,7 +40,7 @@ std::string cause_of(const NodeInfo& info) {
     std::string cause = one_line(info.cause);
     const Cause its{CauseClass::none, info.cause, info.parts};
     if (info.kind == "redis" && failure_of(its) == FailureCode::refused && !its.parts->is_list)
-        cause += std::format(" ({})", nodes::diagnosis_of(its, Nanos{0}).advice);
+        cause += std::format(" ({})", facts_and_advice(its, Nanos{0}).second);
     if (const auto off = clock_off(info)) {
         char text[64];
         std::snprintf(text, sizeof text, "its clock is %.1f s %s", std::abs(in_seconds(*off)),
