@@ -97,6 +97,7 @@ FRONT_FILES = {
     "lib/base/error.cpp",
     "lib/base/observer_check.cpp",
     "lib/base/observer_check.h",
+    "lib/base/spelling.cpp",
     "lib/service/handles/lease.h",
     "lib/service/handles/lingering.cpp",
     "lib/service/handles/lock_service.cpp",
