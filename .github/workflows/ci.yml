@@ -20,7 +20,7 @@ jobs:
       matrix:
         script: [run tests, run packages, run lint, sanitizers]
     runs-on: ubuntu-24.04
-    # Each of these needs less than 60 CPU minutes, and up to 13 GB of disk space.
+    # The tests need up to about 75 CPU minutes, and the other parts less. Each takes up to 13 GB of disk space.
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v7
