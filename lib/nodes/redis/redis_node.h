@@ -124,9 +124,11 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
         if (!takes_commands()) undos_.take_if(take);
     }
     /// Sets the key in which this cluster member records its promotion. See NodeOptions.
-    void keep_promotion_at(std::string key) { connector_.keep_promotion_at(std::move(key)); }
+    void keep_promotion_at(std::string key) {
+        connector_.admission().keep_promotion_at(std::move(key));
+    }
     /// Likewise for the restart record.
-    void keep_record_at(std::string key) { connector_.keep_record_at(std::move(key)); }
+    void keep_record_at(std::string key) { connector_.admission().keep_record_at(std::move(key)); }
     /// How a cluster member is asked while the key's slot moves.
     struct Route {
         bool importing = false;          ///< It is the slot's new server: send ASKING first.

@@ -274,7 +274,7 @@ void RedisSender::identify(std::string_view key) {
 }
 
 void RedisSender::update_record(std::span<const RecordEntry> entries) {
-    const std::string command = record_command(connector_.record_key(), entries,
+    const std::string command = record_command(connector_.admission().record_key(), entries,
                                                connector_.server(), clock_, env_.event_now());
     send_housekeeping(requests::UpdateRecord{command});
 }

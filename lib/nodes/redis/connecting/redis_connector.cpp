@@ -45,8 +45,6 @@ RedisConnector::RedisConnector(NodeUri uri, const NodeOptions& options, env::Env
       events_(events),
       session_(uri_, options.connect_timeout, env, *this) {
     session_.keep_slow_connections();
-    if (!uri_.in_cluster) promotion_key_ = promotion_key(options);
-    if (!uri_.in_cluster) record_key_ = options.record_key;
     PrimaryWatch::Events& self = *this;
     if (uri_.by_sentinel()) {
         watch_ = std::make_unique<SentinelWatch>(uri_, options.connect_timeout, env, self);
@@ -74,8 +72,7 @@ void RedisConnector::expect_first_answer() {
 
 void RedisConnector::add_progress(Cause& copy) const {
     // It is about to vote, so a new service's first call waits for it (rule A12).
-    const bool is_asked = (phase_ == Phase::examining || phase_ == Phase::dating) &&
-                          env_.event_now() - asked_at_ < options_.connect_timeout;
+    const bool is_asked = phase_ == Phase::admitting && admission_.is_asking(env_.event_now());
     if (is_asked && copy.kind == CauseClass::unreachable)
         copy = {CauseClass::busy, "has answered, and is being asked whether it was just promoted"};
     if (phase_ == Phase::locating ? watch_->has_mute_server() : session_.is_mute())
@@ -209,8 +206,9 @@ void RedisConnector::greet() {
     phase_ = Phase::handshaking;
     greeted_at_ = env_.event_now();
     fresh_until_ = greeted_at_ + options_.connect_timeout;
-    discounted_ = {};
-    session_.greet(handshake_.begin(uri_, session_.password(), options_.client_name, record_key_));
+    admission_.begin();
+    session_.greet(
+        handshake_.begin(uri_, session_.password(), options_.client_name, admission_.record_key()));
 }
 
 void RedisConnector::on_handshake_reply(const resp::Value& reply) {
@@ -234,37 +232,28 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     }
     // The server's clock and age are only as exact as its reply was prompt.
     if (is_handshake_stale()) return greet();
-    if (!server().before_6_2) return try_select();
-    phase_ = Phase::timing;  // within the handshake's time limit
-    session_.write(resp::command({"TIME"}));
+    perform(admission_.on_handshake());
 }
 
-/// The INFO of Redis 6.0 lacks the clock. If TIME is refused, the clock is hidden.
-void RedisConnector::on_time(const resp::Value& reply) {
-    known_.info().wall_us = time_in(reply);
-    phase_ = Phase::handshaking;
-    try_select();
-}
-
-/// A proxy may share or forget SELECT, so test whether a script can select the database itself
-/// (rule G9). This also reads the restart record again, which the handshake may have read from
-/// another database.
-void RedisConnector::try_select() {
-    if (!server().may_be_pooled || uri_.in_cluster) return confirm_primary();
-    phase_ = Phase::selecting;  // within the handshake's time limit
-    session_.write(
-        resp::command({"EVAL", kSelectScript, server().record ? "1" : "0",
-                       server().record ? record_key_ : "-", resp::Decimal(uri_.database).view()}));
-}
-
-void RedisConnector::on_select(const resp::Value& reply) {
-    known_.info().pins_database = reply.type == Type::string || reply.type == Type::nil;
-    if (server().pins_database && server().record) known_.info().record = std::string(reply.text);
-    const bool is_refusal = reply.text.starts_with("ERR") || classify(reply.text).forbidden();
-    // A proxy that has just lost its server says nothing about the script.
-    if (reply.type == Type::error && !is_refusal) return address_failed(cause_of(reply.text));
-    phase_ = Phase::handshaking;
-    confirm_primary();
+void RedisConnector::perform(ServerAdmission::Next next) {
+    using enum ServerAdmission::Next::Action;
+    switch (next.action) {
+        case ask:
+            session_.restart_wait();
+            [[fallthrough]];
+        case complete:
+            phase_ = Phase::admitting;
+            return session_.write(next.command);
+        case confirm:
+            phase_ = Phase::handshaking;
+            return confirm_primary();
+        case admit:
+            return offer_candidate();
+        case fail:
+            return address_failed(std::move(next.cause));
+        case impossible:
+            return address_failed(bad_reply());
+    }
 }
 
 void RedisConnector::confirm_primary() {
@@ -300,95 +289,13 @@ void RedisConnector::on_others_known() {
     }
     if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();
-    if (!known_.former().may_have_only_restarted(server(), env_.event_now()))
-        return date_promotion();
-    ask_about_promotion(Phase::examining, resp::command({"INFO", "stats", "commandstats"}));
-}
-
-/// Each question has a time limit of its own. Within that of the handshake, a distant server that
-/// was once promoted would never get through (rule N23).
-void RedisConnector::ask_about_promotion(Phase phase, const std::string& command) {
-    phase_ = phase;
-    asked_at_ = env_.event_now();
-    session_.restart_wait();
-    session_.write(command);
-}
-
-void RedisConnector::discount_question() {
-    discounted_ += std::min(env_.event_now() - asked_at_, options_.connect_timeout);
-}
-
-/// A restart from a file can look like a promotion, and the statistics tell the two apart
-/// (rule G8). Redis 6.2 replies with an error, but there a primary takes no history from its file.
-void RedisConnector::on_statistics(const resp::Value& reply) {
-    discount_question();
-    known_.info().was_replica = !never_replicated(reply.text);
-    date_promotion();
-}
-
-/// A promoted server whose clock is behind could issue fencing tokens that are too small
-/// (rule F11). That matters only for a single node: with several, the proposal follows the latest
-/// clock (rule F7).
-bool RedisConnector::clock_is_behind() const {
-    if (!options_.commands || !options_.commands->has_one_node() || server().wall_us <= 0)
-        return false;
-    const Nanos greeted = env_.wall_now() - (env_.now() - greeted_at_);
-    return server().wall_us < in_us(greeted - ServerClock::kMinLag);
-}
-
-void RedisConnector::date_promotion() {
-    promoted_at_.reset();
-    if (!server().was_replica) return admit();
-    if (options_.dates_promotions()) promoted_at_ = env_.event_now();
-    const bool is_new = known_.former().replication_id() != server().replication_id;
-    if (known_.former().known() && is_new) known_.info().promotion_seen = env_.event_now();
-    // Until the record says otherwise, the promotion may have been a moment ago (rule G10).
-    const bool doubts = options_.doubts_promotions();
-    if (doubts)
-        known_.info().doubted_since = is_new ? env_.event_now() : known_.former().doubted_since();
-    const bool needs_date = doubts ? is_new : options_.dates_promotions() || clock_is_behind();
-    if (!needs_date || promotion_key_.empty()) return admit();
-    ask_about_promotion(Phase::dating, resp::command({"EVAL", kPromotionScript, "1", promotion_key_,
-                                                      server().replication_id}));
-}
-
-/// The first client of a promoted server records when it was promoted. Programs that start later
-/// read the record, so they don't start a new quarantine.
-void RedisConnector::on_promotion_reply(const resp::Value& reply) {
-    discount_question();
-    if (reply.type == Type::error) {
-        if (options_.doubts_promotions()) {
-            // Without the record, every program that starts would doubt this server.
-            if (classify(reply.text).forbidden()) known_.info().doubted_since.reset();
-        } else if (classify(reply.text).what == ServerError::noperm) {
-            add_remark(
-                known_.info().note,
-                "it was promoted, and may not record when (allow the key " + promotion_key_ +
-                    (options_.dates_promotions()
-                         ? "), so each program that starts waits a quarantine"
-                         : "), and its clock is behind, so a fencing token may be too small"));
-        }
-        return admit();
-    }
-    if (reply.type != Type::integer || reply.integer < 0) return address_failed(bad_reply());
-    const Instant seen = env_.event_now() - clamped<milliseconds>(reply.integer);
-    if (options_.doubts_promotions()) {
-        known_.info().doubted_since = seen;
-    } else {
-        known_.info().promotion_seen = seen;
-    }
-    if (options_.dates_promotions()) promoted_at_ = seen;
-    admit();
+    perform(admission_.on_confirmed(env_.event_now()));
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
-void RedisConnector::admit() {
+void RedisConnector::offer_candidate() {
     if (is_handshake_stale()) return greet();
-    // The server's clock has run on during step 4, and its age is from before.
-    if (server().wall_us > 0) known_.info().wall_us += in_us(discounted_);
-    Candidate candidate{known_.former().compare(server(), promoted_at_, options_.dates_promotions(),
-                                                env_.event_now() - discounted_),
-                        known_.former().comparable(server()), promoted_at_};
+    Candidate candidate = admission_.candidate(env_.event_now());
     // The server has only just become reachable: it was too busy for the previous attempt, or was
     // in its first second when this one began.
     candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
@@ -598,10 +505,7 @@ void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
     if (phase_ == Phase::loading) return on_loading_reply(reply);
-    if (phase_ == Phase::timing) return on_time(reply);
-    if (phase_ == Phase::selecting) return on_select(reply);
-    if (phase_ == Phase::examining) return on_statistics(reply);
-    if (phase_ == Phase::dating) return on_promotion_reply(reply);
+    if (phase_ == Phase::admitting) return perform(admission_.on_reply(reply, env_.event_now()));
     on_handshake_reply(reply);
 }
 

@@ -5,7 +5,7 @@
 //  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask
 //     them again.
 //  3. Check that the name's other addresses lead to the same server.
-//  4. Find out whether and when the server was promoted.
+//  4. Find out whether and when the server was promoted. ServerAdmission has these questions.
 //  5. Ask the owner whether the server may vote.
 //  6. Kill the former connection.
 //
@@ -32,20 +32,13 @@
 #include "lib/nodes/redis/connecting/primary_watch.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/connecting/redis_session.h"
+#include "lib/nodes/redis/connecting/server_admission.h"
 #include "lib/nodes/redis/connecting/successor_watch.h"
 #include "lib/nodes/undo_list.h"
 
 namespace quorumlock::nodes {
 
 inline constexpr const char* kAwaitsPassword = "waits for the password provider";
-
-/// A server that has passed the handshake.
-struct Candidate {
-    ServerIdentity identity{};
-    bool comparable = false;  ///< The run_ids of this server and the former one are known.
-    /// The promotion was at this instant or earlier. Empty: not asked.
-    std::optional<Instant> promoted_at{};
-};
 
 /// What the owner of the connector decides about a candidate.
 struct Verdict {
@@ -131,11 +124,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     /// Says whether the cluster names this address. If it does not, an open connection stays, but
     /// no new one is made. Rule N15.
     void set_named(bool named);
-    /// Sets the key in which this cluster member records its promotion. See NodeOptions.
-    void keep_promotion_at(std::string key) { promotion_key_ = std::move(key); }
-    /// Likewise for the restart record.
-    void keep_record_at(std::string key) { record_key_ = std::move(key); }
-    const std::string& record_key() const noexcept { return record_key_; }
+    ServerAdmission& admission() noexcept { return admission_; }
     /// Takes INFO replication. Returns true if a replica has left, and so may have been promoted.
     bool lost_a_replica(std::string_view info);
     /// The server is asked for a vote.
@@ -163,10 +152,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         handshaking,  ///< steps 2 and 3
         loading,      ///< step 2: the server is unavailable, and is pinged until that ends
         confirming,   ///< step 2: the Sentinels or the endpoints again
-        timing,       ///< step 2: the clock of Redis 6.0
-        selecting,    ///< step 2: the database behind a proxy
-        examining,    ///< step 4: whether it was promoted
-        dating,       ///< step 4: when it was promoted
+        admitting,    ///< steps 2 and 4: a question of ServerAdmission is open
         settling,     ///< step 6: CLIENT KILL
         ready,
         closed,
@@ -179,26 +165,20 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void on_connected() override;
     void greet();
     void on_handshake_reply(const resp::Value& reply);
-    void on_time(const resp::Value& reply);
-    void try_select();
-    void on_select(const resp::Value& reply);
+    void perform(ServerAdmission::Next next);
     void confirm_primary();
     void ask_other_addresses();
     void on_others_known();
-    void ask_about_promotion(Phase phase, const std::string& command);
-    void discount_question();
-    void on_statistics(const resp::Value& reply);
-    bool clock_is_behind() const;
-    void date_promotion();
-    void on_promotion_reply(const resp::Value& reply);
-    void admit();
+    void offer_candidate();
     void settle(bool kill_former);
     void on_kill_reply(const resp::Value& reply);
     void become_ready(Former former);
 
     // A server that is slow or loading.
     void on_overdue(const Cause& cause) override;
-    bool is_handshake_stale() const { return env_.event_now() - discounted_ > fresh_until_; }
+    bool is_handshake_stale() const {
+        return env_.event_now() - admission_.discounted() > fresh_until_;
+    }
     void await_loading(const Cause& cause);
     void on_loading_reply(const resp::Value& reply);
     void plan_loading_ping();
@@ -241,8 +221,6 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Instant fresh_until_{};            ///< The end of that handshake's time limit.
-    Instant asked_at_{};               ///< When the last question of step 4 was sent.
-    Nanos discounted_{0};              ///< What step 4 has taken. That limit does not include it.
     std::size_t skipped_replies_ = 0;  ///< Still due for a handshake that has failed.
     /// The primary had this many replicas when the watch was last asked during this connection.
     std::optional<std::int64_t> confirmed_replicas_;
@@ -258,11 +236,10 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool unconfirmed_ = false;  ///< This attempt has skipped step 1, so it asks in step 2.
     bool awaits_password_ = false;
     bool blames_provider_ = false;  ///< `cause_` only says that the first password is awaited.
-    std::string promotion_key_;     ///< Empty: not known.
-    std::string record_key_;        ///< Likewise.
-    std::optional<Instant> promoted_at_;  ///< See Candidate.
 
     KnownServer known_{/*always_doubts=*/options_.refuses_unguarded};
+    ServerAdmission admission_{uri_, options_, known_,
+                               [this] { return env_.wall_now() - (env_.now() - greeted_at_); }};
     FormerConnection former_connection_;
 
     env::TimerOf<&RedisConnector::on_alarm> alarm_{*this};
