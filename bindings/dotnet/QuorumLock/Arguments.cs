@@ -2,7 +2,6 @@ using System.Diagnostics.CodeAnalysis;
 using System.Runtime.CompilerServices;
 using System.Runtime.InteropServices;
 using System.Text;
-using System.Text.RegularExpressions;
 using static QuorumLock.Native;
 
 namespace QuorumLock;
@@ -70,7 +69,4 @@ internal sealed record Parameters(string Name = "name", string Ttl = "ttl")
         "ttl" => Ttl,
         _ => string.Concat(argument.Split('_').Select((word, i) => i == 0 ? word : char.ToUpperInvariant(word[0]) + word[1..])),
     };
-
-    /// <summary>The library spells the options itself, but does not know that one method has another name for the TTL.</summary>
-    public string Reword(string message, string argument) => argument == "ttl" ? Regex.Replace(message, "(?<=^|: )ttl(?= )", Ttl) : message;
 }

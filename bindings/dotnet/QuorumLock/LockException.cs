@@ -28,7 +28,7 @@ public sealed class LockException : Exception
     /// <summary>The exception that .NET has for this error, if it has one.</summary>
     internal Exception Translate(Parameters parameters, string argument, CancellationToken cancellationToken = default) => Code switch
     {
-        LockError.InvalidArgument or LockError.DuplicateNode => new ArgumentException(parameters.Reword(Message, argument), parameters.Of(argument)),
+        LockError.InvalidArgument or LockError.DuplicateNode => new ArgumentException(Message, parameters.Of(argument)),
         LockError.Cancelled => new OperationCanceledException(Message, cancellationToken),
         LockError.Closed => new ObjectDisposedException(nameof(LockService), Message),
         _ => this,

@@ -87,7 +87,7 @@ internal static class SettingTests
         await Says("Prefix ", () => Task.FromResult(new LockService("memory:", new() { Prefix = "a b" })));
         await Says("max_ttl: MaxHold ", async () => await locks.AcquireAsync("max_ttl", new LockOptions { MaxHold = TimeSpan.FromSeconds(-1) }));
         await Says("RenewEvery ", async () => await locks.AcquireAsync("a", new LockOptions { RenewEvery = TimeSpan.FromHours(1) }));
-        await Says("expiryInSeconds is", () => new DistributedLockService(locks).TryAcquireLockAsync("a", int.MaxValue));
+        await Says("(Parameter 'expiryInSeconds')", () => new DistributedLockService(locks).TryAcquireLockAsync("a", int.MaxValue));
     }
 
     private static (TimeSpan?, string) Retention(string text) => Read($"FenceRetention={text}") is var read ? (read.Options.FenceRetention, read.Log) : default;

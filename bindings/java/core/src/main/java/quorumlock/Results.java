@@ -39,7 +39,8 @@ final class Results {
         if (code != Native.QL_INVALID_ARGUMENT) {
             throw new LockException(ErrorCode.values()[code - 1], message);
         }
-        throw new IllegalArgumentException(UNNAMED.containsKey(argument) ? UNNAMED.get(argument) + ": " + message : message);
+        String named = UNNAMED.containsKey(argument) ? UNNAMED.get(argument) + ": " + message : message;
+        throw new InvalidArgumentException(named, argument, message);
     }
 
     static Inspection inspection(long ticket) {

@@ -20,6 +20,7 @@ import org.springframework.context.annotation.Configuration;
 import org.springframework.core.env.Environment;
 import org.springframework.integration.support.locks.LockRegistry;
 import quorumlock.LockOptions;
+import quorumlock.InvalidArgumentException;
 import quorumlock.LockService;
 import quorumlock.PasswordProvider;
 import quorumlock.ServiceOptions;
@@ -82,11 +83,14 @@ public class QuorumlockAutoConfiguration {
         passwords.ifAvailable(options::passwordProvider);
         try {
             return LockService.open(uris, properties.applyTo(options).debug(LOG.isLoggable(Level.TRACE)));
-        } catch (IllegalArgumentException error) {
-            String message = Spellings.inProperties(error.getMessage());
-            // With the error as its cause, Spring's report would end with Java's spelling.
-            throw new IllegalArgumentException(
-                    properties.getNodes().isEmpty() ? message.replaceFirst("^quorumlock.nodes", "spring.data.redis") : message);
+        } catch (InvalidArgumentException error) {
+            String setting = switch (error.argument()) {
+                case "" -> "";
+                case "uris" -> properties.getNodes().isEmpty() ? "spring.data.redis: " : "quorumlock.nodes: ";
+                default -> Spellings.property(error.argument()) + ": ";
+            };
+            // With the error as its cause, Spring's report would end without the property.
+            throw new IllegalArgumentException(setting + error.reason());
         }
     }
 

@@ -42,18 +42,9 @@ final class Spellings extends AbstractBindHandler {
         this.environment = environment;
     }
 
-    /** Turns the options in an error of the service into properties. */
-    static String inProperties(String message) {
-        String text = message.replaceFirst("^uris\\b", "nodes");
-        for (String name : PROPERTIES) {
-            boolean isPlainWord = name.equals(name.toLowerCase(Locale.ROOT));
-            text = text.replaceAll((isPlainWord ? "^" : "\\b") + name + "\\b", Matcher.quoteReplacement(property(name)));
-        }
-        return text;
-    }
-
-    private static String property(String camelCase) {
-        return PREFIX + "." + camelCase.replaceAll("[A-Z]", "-$0").toLowerCase(Locale.ROOT);
+    /** The property for an option in camelCase or snake_case. */
+    static String property(String option) {
+        return PREFIX + "." + option.replace('_', '-').replaceAll("[A-Z]", "-$0").toLowerCase(Locale.ROOT);
     }
 
     @Override
