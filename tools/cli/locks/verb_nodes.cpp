@@ -6,16 +6,19 @@
 
 #include <algorithm>
 #include <chrono>
+#include <cstdint>
 #include <cstdio>
 #include <memory>
 #include <set>
 #include <string>
 #include <thread>
+#include <tuple>
 #include <utility>
 #include <vector>
 
 #include <quorumlock/observer.h>
 
+#include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
 #include "lib/service/first_start_notice.h"
 #include "lib/service/handles/service_state.h"
@@ -135,9 +138,11 @@ class RestartWait {
             const auto left = std::chrono::ceil<seconds>(info.quarantined);
             if (left > seconds(0)) {
                 young.push_back({info.node, NodeVote::failed,
-                                 "has started recently; ready in " + format_duration(left)});
+                                 "has started recently; ready in " + format_duration(left),
+                                 CauseClass::quarantined});
             } else {
-                broken.push_back({info.node, NodeVote::failed, info.cause});
+                const CauseClass kind = info.parts ? info.parts->kind : CauseClass::unreachable;
+                broken.push_back({info.node, NodeVote::failed, info.cause, kind, info.parts});
             }
         }
         // A server without memory, disk space or replicas is ready, but has no new lock.
@@ -156,7 +161,8 @@ class RestartWait {
         } else if (young.empty() && now < repaired_) {
             const auto left = std::chrono::ceil<seconds>(repaired_ - now);
             young.push_back({last_broken_, NodeVote::failed,
-                             "works again; has all locks in " + format_duration(left)});
+                             "works again; has all locks in " + format_duration(left),
+                             CauseClass::busy});
         }
         if (broken.empty() && !young.empty()) missing_locks_.look_early(settings_);
         broken.insert(broken.end(), young.begin(), young.end());
@@ -215,15 +221,19 @@ class RestartWait {
     steady_clock::time_point repaired_{};
 };
 
+/// The steps of --wait-ready, in their order.
+enum class Awaited : std::uint8_t { servers, locks, records };
+/// The facts of a reason to wait. Its text is not among them, because it may count a time down.
+using Reason = std::tuple<std::string, Awaited, CauseClass, FailureCode>;
+
 /// Prints the reasons that are not among those `before`, and returns all reasons.
-std::set<std::string> print_new_reasons(const Context& context,
-                                        const std::vector<NodeReport>& missing,
-                                        const std::set<std::string>& before) {
-    std::set<std::string> reasons;
+std::set<Reason> print_new_reasons(const Context& context, Awaited awaited,
+                                   const std::vector<NodeReport>& missing,
+                                   const std::set<Reason>& before) {
+    std::set<Reason> reasons;
     for (const NodeReport& node : missing) {
-        // A time that counts down is not a new reason.
-        const std::string reason =
-            node.node + node.cause.substr(0, node.cause.find_first_of("0123456789"));
+        const Reason reason{node.node, awaited, node.kind,
+                            node.parts ? node.parts->failure : FailureCode::none};
         if (reasons.insert(reason).second && !before.contains(reason))
             context.notice("waiting: " + node.node + " " + node.cause);
     }
@@ -234,12 +244,19 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
                                          RestartWait restart, Nanos timeout,
                                          std::vector<std::string>& remarks) {
     const auto last = steady_clock::now() + timeout;
-    for (std::set<std::string> reasons;;) {
+    for (std::set<Reason> reasons;;) {
         auto nodes = service.nodes().get();
         if (!nodes) return nodes;
+        Awaited awaited = Awaited::servers;
         std::vector<NodeReport> missing = restart.not_yet(*nodes);
-        if (missing.empty()) missing = restart.lack_locks(last);
-        if (missing.empty()) missing = restart.restore(context, service);
+        if (missing.empty()) {
+            awaited = Awaited::locks;
+            missing = restart.lack_locks(last);
+        }
+        if (missing.empty()) {
+            awaited = Awaited::records;
+            missing = restart.restore(context, service);
+        }
         if (missing.empty()) {
             restart.report(*nodes, remarks);
             return nodes;
@@ -252,7 +269,7 @@ Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& se
         }
         // A script reads stderr as one JSON document.
         if (!context.json || ::isatty(STDERR_FILENO) != 0)
-            reasons = print_new_reasons(context, missing, reasons);
+            reasons = print_new_reasons(context, awaited, missing, reasons);
         std::this_thread::sleep_until(
             std::min<steady_clock::time_point>(last, now + restart.take_pause()));
     }
