@@ -153,6 +153,14 @@ Error detail::with_ending(const Error& error, std::string_view more) {
     return std::move(parts).error();
 }
 
+Error detail::noting_evictions(Error error, bool met_evictions) {
+    if (!met_evictions || ErrorParts::of(error).met_evictions) return error;
+    ErrorParts parts = ErrorParts::of(error);
+    parts.text += kEvictionRemark;
+    parts.met_evictions = true;
+    return std::move(parts).error();
+}
+
 const std::string& Error::message() const noexcept {
     // The first use of a static calls atexit(), which the loop must not do (rule R13).
     if (detail_) return detail_->message;

@@ -11,7 +11,7 @@
 
 namespace quorumlock::detail {
 
-/// The message is "NAME: TEXT", followed by the three kinds of advice.
+/// The message is "NAME: TEXT", followed by the advice.
 struct ErrorParts {
     Errc code{};
     std::string text{};
@@ -25,6 +25,7 @@ struct ErrorParts {
     std::string_view leftover_advice{};
     std::string_view acl_advice{};
     std::string_view wait_advice{};
+    bool met_evictions = false;  ///< For a lost lock: a server has evicted keys.
 
     static const ErrorParts& of(const Error& error) noexcept;
     /// Writes the message.
@@ -40,6 +41,12 @@ Error wrong_argument(const char* argument, std::string text);
 Error wrong_option(const char* option, std::string_view complaint);
 inline constexpr const char* kNodesVariable = "QUORUMLOCK_NODES";
 inline constexpr const char* kLabelVariable = "QUORUMLOCK_LABEL";
+
+inline constexpr std::string_view kEvictionRemark =
+    "; a server has evicted keys because its memory was full, which can remove a lock: set its "
+    "maxmemory-policy to noeviction";
+/// The same error, with kEvictionRemark if `met_evictions`.
+Error noting_evictions(Error error, bool met_evictions);
 
 /// The same error, with `more` at the end of its message.
 Error with_ending(const Error& error, std::string_view more);

@@ -9,6 +9,7 @@
 
 #include <quorumlock/handover.h>
 
+#include "lib/base/error_parts.h"
 #include "lib/c/options.h"
 #include "lib/recipes/block_end.h"
 #include "lib/service/errors.h"
@@ -244,7 +245,10 @@ ql_ticket* ql_end_block(ql_lock* lock) try {
     const bool was_open = lock->watches.end(*lock->desk);
     ql_ticket* const ticket = on_all(*lock, [&](Lock& each) {
         if (!was_open) return Operation<void>::ready({});
-        if (lock->watches.lost()) return Operation<void>::ready(detail::lost_in_block_error());
+        if (lock->watches.lost()) {
+            return Operation<void>::ready(detail::noting_evictions(
+                detail::lost_in_block_error(), detail::ServiceRef::met_evictions(each)));
+        }
         return detail::end_block(each, stop.get_token());
     });
     if (ticket != nullptr) ticket->stop = std::move(stop);

@@ -121,13 +121,6 @@ Result<NodeUri> parse_node_uri(std::string_view text);
 Result<NodeUri> parse_node_uri(const std::vector<std::string>& uris, std::size_t index,
                                bool has_provider = false);
 
-/// What a service does about a server that was promoted before its first connection there.
-enum class SafetyMode : std::uint8_t {
-    trusting,  ///< Nothing. The guard is off, or it is the default one with a single node.
-    doubting,  ///< Another server's refusal outweighs it. The default with several nodes. Rule G10.
-    strict,    ///< It gets a quarantine from the date of its promotion. Rule G1.
-};
-
 /// The options of the service that its nodes need.
 struct NodeOptions {
     Nanos connect_timeout{0};
@@ -137,16 +130,18 @@ struct NodeOptions {
     Nanos fence_retention = std::chrono::hours(1);
     /// Shared by the nodes of a service, so that each command is composed once. Null: not shared.
     std::shared_ptr<RedisCommands> commands{};
-    SafetyMode safety = SafetyMode::trusting;
+    RestartGuard guard = RestartGuard::off;
     /// The key of the restart record. Empty: there is none. Rules G3 and G4.
     std::string record_key{};
-    /// A server that may hide a restart or a promotion gets no vote. Rule G6.
+    /// A server that may hide a restart or a promotion, or evict a lock, gets no vote. Rule G6.
     bool refuses_unguarded = false;
     /// For this long after a node is opened, a cluster may still be given its slots. Rule A12.
     Nanos start_grace{0};
+    /// The key of the server's mark. Empty: there is none. Rule G10.
+    std::string mark_key{};
+    Nanos quarantine{0};  ///< Its length after a restart.
 
-    bool doubts_promotions() const noexcept { return safety == SafetyMode::doubting; }
-    bool dates_promotions() const noexcept { return safety == SafetyMode::strict; }
+    bool is_strict() const noexcept { return guard == RestartGuard::strict; }
 };
 
 /// Returns uri.tls, with the name that the certificate must have: that of sni=, else the host.

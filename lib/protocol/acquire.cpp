@@ -11,7 +11,7 @@ void AcquireRound::begin(int nodes, Instant t0, const Terms& terms, bool fenced)
     min_validity_ = terms.min_validity;
     nodes_ = static_cast<std::int8_t>(nodes);
     if (fenced) count_.begin();
-    raising_ = doubted_ = vetoes_ = unvouched_ = {};
+    raising_ = {};
     fence_ = 0;
     fenced_ = fenced;
     decision_ = AcquireDecision::open;
@@ -67,29 +67,8 @@ AcquireDecision AcquireRound::on_time_limit(Instant now) {
     return decide(now);
 }
 
-AcquireDecision AcquireRound::on_cut_short(Instant now) {
-    const bool awaited = needs_doubted_grant() && votes_.no.minus(doubted_).empty();
-    if (decision_ == AcquireDecision::open && awaited) {
-        decision_ = AcquireDecision::no_quorum;
-        if (!unanswered().empty()) unvouched_ = (votes_.yes | raising_) & doubted_;
-    }
-    return on_time_limit(now);
-}
-
-bool AcquireRound::needs_doubted_grant() const {
-    const NodeSet grants = votes_.yes | raising_;
-    return grants.size() >= quorum(nodes_) && grants.minus(doubted_).size() < quorum(nodes_);
-}
-
 AcquireDecision AcquireRound::decide(Instant now) {
     if (decision_ != AcquireDecision::open) return decision_;
-    if (!doubted_.empty() && needs_doubted_grant()) {
-        // One key may be all that a failover has left of a holder's majority. The key of a doubted
-        // server proves nothing, because its failover may have missed a release (rule G10).
-        if (!unanswered().empty()) return decision_;
-        vetoes_ = votes_.no.minus(doubted_);
-        if (!vetoes_.empty()) return decision_ = AcquireDecision::contended;
-    }
     const int needed = quorum(nodes_);
     const bool granted = (votes_.yes | raising_).size() >= needed;
     const bool too_late = validity_end_ - now <= min_validity_;

@@ -1,5 +1,4 @@
-// One round of ACQUIRE as a pure state machine from votes to a decision. Rules A3..A8, F1, F2
-// and G10.
+// One round of ACQUIRE as a pure state machine from votes to a decision. Rules A3..A8, F1 and F2.
 #pragma once
 
 #include <algorithm>
@@ -96,9 +95,6 @@ class AcquireRound {
     /// `nodes`: 1..32. `t0` was read before the first byte was handed to any node (rule A3).
     /// `fenced`: rules F1 and F2 apply, and each grant brings its node's counter.
     void begin(int nodes, Instant t0, const Terms& terms, bool fenced = false);
-    /// The node's answer comes from a server that may have lost a holder's key in a failover. Call
-    /// it before on_vote(). Rule G10.
-    void doubt(int node) { doubted_.add(node); }
     /// A node has answered. A late `yes` counts until the round is decided. After that, an answer
     /// only moves the node to the right set.
     AcquireDecision on_vote(int node, NodeVote vote, Instant now, std::int64_t counter = 0);
@@ -111,17 +107,9 @@ class AcquireRound {
     /// The round's time limit has passed. Nodes that have not answered are unknown (rule A5), which
     /// decides the round.
     AcquireDecision on_time_limit(Instant now);
-    /// Likewise, but they have had so little time that their silence does not vouch for a doubted
-    /// grant.
-    AcquireDecision on_cut_short(Instant now);
 
     AcquireDecision decision() const { return decision_; }
     const Votes& votes() const { return votes_; }
-    /// The refusals that have outweighed a majority of grants, if that is the decision. Rule G10.
-    NodeSet vetoes() const { return vetoes_; }
-    /// The doubted grants that did not count, because on_cut_short() came before the other nodes'
-    /// answers. Rule G10.
-    NodeSet unvouched() const { return unvouched_; }
     /// When the lock ends, once the decision is `acquired` (rule T3).
     Instant validity_end() const { return validity_end_; }
     /// The fencing number, once the decision is `acquired`. 0 without a fence. Rule F1.
@@ -129,15 +117,12 @@ class AcquireRound {
 
   private:
     AcquireDecision decide(Instant now);
-    bool needs_doubted_grant() const;
-    NodeSet unanswered() const { return votes_.open.minus(raising_); }
 
     Votes votes_;
     Instant validity_end_{};
     Nanos min_validity_{0};
     FenceCount count_;
     NodeSet raising_;
-    NodeSet doubted_, vetoes_, unvouched_;
     std::int64_t fence_ = 0;
     bool fenced_ = false;
     std::int8_t nodes_ = 0;

@@ -2,8 +2,6 @@
 
 #include <algorithm>
 
-#include "lib/protocol/quarantine.h"
-
 namespace quorumlock::protocol {
 
 namespace {
@@ -15,18 +13,12 @@ constexpr DrainLimit kDefaultDrain{std::chrono::seconds(1), std::chrono::minutes
 /// A minority of the servers keeps nobody from a lock, so it gets only this long to reply.
 constexpr Nanos kWaitForMinority = std::chrono::milliseconds(100);
 
-static_assert(kLongHeadStart + kMaxRetryPause < kLongestTtlWithoutGrace / 2,
-              "the shortest default grace must outlast an instant restart");
 static_assert(kWaitForMinority < kDefaultDrain.silence &&
               kDefaultDrain.silence < kDefaultDrain.total);
 static_assert(kDefaultDrain.silence < kDefaultOutageGrace,
               "a close must wait longer for a release in the background than for others");
 
 }  // namespace
-
-void RetryLimit::outlast_head_start(Instant votes_from) noexcept {
-    end = std::max(end, std::min(votes_from + kMaxRetryPause, latest));
-}
 
 CallLimits::CallLimits(const ServiceOptions& options, bool nodes_repeat) noexcept
     : outage_grace_(options.outage_grace),
@@ -48,7 +40,7 @@ Nanos CallLimits::grace(Nanos ttl) const noexcept {
     return std::max(usual, node_timeout_);
 }
 
-RetryLimit CallLimits::of(const Call& call) const noexcept {
+Instant CallLimits::of(const Call& call) const noexcept {
     Instant latest = Instant::max();
     switch (call.kind) {
         case CallKind::try_acquire:
@@ -63,16 +55,11 @@ RetryLimit CallLimits::of(const Call& call) const noexcept {
                 latest = call.started + (*call.validity_end - call.started) * 3 / 4;
             break;
         case CallKind::release:
-        case CallKind::delayed_release:
             // A repeated release proves nothing, so the lock must have been valid (rule R2).
             if (call.validity_end && *call.validity_end <= call.started) latest = call.started;
             break;
     }
-    const Instant end = std::min(call.started + grace(call.ttl), latest);
-    // A server extends and deletes keys during a head start, so those calls need no more time.
-    const bool needs_time = call.kind != CallKind::extension && call.kind != CallKind::release;
-    const bool is_fixed = end <= call.started || timeout_limits_calls_;
-    return {end, needs_time && !is_fixed ? latest : Instant::min()};
+    return std::min(call.started + grace(call.ttl), latest);
 }
 
 /// In a stall, a longer node_timeout takes the place of the grace. A round may give a silent server

@@ -24,7 +24,6 @@ enum class CallKind : std::uint8_t {
     extension,
     downgrade,
     release,
-    delayed_release,
 };
 
 struct Call {
@@ -33,16 +32,6 @@ struct Call {
     Nanos ttl{0};
     /// Of the handle's lock. nullopt: the call has no handle.
     std::optional<Instant> validity_end{};
-};
-
-/// Until when a call that an outage has failed may start again.
-struct RetryLimit {
-    Instant end{};
-    /// The time that a head start adds for a proxy moves `end`, but not beyond this.
-    Instant latest = Instant::min();
-
-    /// The server takes new tokens from `votes_from` on.
-    void outlast_head_start(Instant votes_from) noexcept;
 };
 
 /// How long a close waits for the servers to confirm its releases.
@@ -60,8 +49,9 @@ class CallLimits {
 
     // ---- calls in an outage ----
 
-    /// The end of the outage's own grace may come sooner.
-    RetryLimit of(const Call& call) const noexcept;
+    /// Until when a call that an outage has failed may start again. The end of the outage's own
+    /// grace may come sooner.
+    Instant of(const Call& call) const noexcept;
     /// When the grace of an outage ends, for all calls. `is_stall`: a server is silent, not down.
     Instant grace_end(Instant outage_began, bool is_stall) const noexcept;
     /// A try whose connections have died waits for new ones until then, whatever its other limits.

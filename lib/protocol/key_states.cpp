@@ -29,7 +29,6 @@ void set_state(KeyStates::Key& key, KeyState state, Instant due = Instant::max()
     key.due = due;
     key.attempt = 0;
     key.watched = false;
-    key.veto = -1;
 }
 
 void unstick(KeyStates::Key& key) {
@@ -38,14 +37,9 @@ void unstick(KeyStates::Key& key) {
     key.out_of_reach = false;
 }
 
-/// A vetoed key needs no watch. That would find it free, and the next attempt would follow without
-/// a pause (rule G10).
 bool is_unwatched(const KeyStates::Key& key) {
-    return key.state == KeyState::taken && !key.watched && key.veto < 0;
+    return key.state == KeyState::taken && !key.watched;
 }
-
-/// The node whose key alone decides, or -1.
-int deciding_node(const KeyStates::Key& key) { return key.veto >= 0 ? key.veto : key.first; }
 
 /// A key that this service may still have comes after the other unknown ones.
 KeyState rank_of(const KeyStates::Key& key) {
@@ -139,8 +133,7 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
                            std::uint64_t random) noexcept {
     Key& key = at(why.key);
     if (key.state == State::asked && key.attempt != attempt) return false;
-    // A veto comes after all nodes were asked, but the first may still be raising its counter.
-    const bool passed_first = !why.vetoes.empty() || (key.first >= 0 && why.granted.has(key.first));
+    const bool passed_first = key.first >= 0 && why.granted.has(key.first);
     if (key.state != State::asked || passed_first) key.first = -1;
     const bool at_first = key.first >= 0;
     key.busy =
@@ -154,8 +147,7 @@ bool KeyStates::on_refused(std::uint32_t attempt, const Refusal& why, Instant no
     const NodeSet subscribed = why.subscribed.minus(key.notified);
     key.busy = key.busy.minus(key.notified);
     set_state(key, State::taken);
-    why.vetoes.each([&](int node) { key.veto = static_cast<std::int8_t>(node); });
-    key.due = now + (deciding_node(key) >= 0 ? recheck_delay(random) : until_expiry(why.remaining));
+    key.due = now + (at_first ? recheck_delay(random) : until_expiry(why.remaining));
     key.watched = at_first ? !subscribed.empty() : blocks_quorum(subscribed);
     if (!at_first) detect_cut_off(key, {why.taken, why.granted, why.mute}, now, random);
     if (!key.notified.empty()) wake_or_recheck(key, now, random);
@@ -233,8 +225,7 @@ void KeyStates::on_notified(int key, NodeSet nodes, Instant now, std::uint64_t r
 /// Wakes a taken key if enough nodes may be free. Otherwise it is tried again soon, in case the
 /// remaining notifications never come.
 void KeyStates::wake_or_recheck(Key& key, Instant now, std::uint64_t random) const noexcept {
-    const int deciding = deciding_node(key);
-    if (deciding >= 0 ? key.busy.has(deciding) : blocks_quorum(key.busy)) {
+    if (key.first >= 0 ? key.busy.has(key.first) : blocks_quorum(key.busy)) {
         key.due = std::min(key.due, now + recheck_delay(random));
     } else {
         set_state(key, State::woken);

@@ -26,7 +26,6 @@ struct Refusal {
     /// `taken`: the nodes that have another client's key. `mute`: those that failed or timed out.
     NodeSet taken{}, mute{};
     std::optional<Nanos> remaining{};  ///< Until the holder's key expires.
-    NodeSet vetoes{};  ///< Their keys alone have outweighed a majority of grants (rule G10).
 };
 
 /// The nodes' answers to a survey, which reads all slots of a semaphore, or to a watch, which
@@ -64,11 +63,9 @@ class KeyStates {
         std::uint32_t attempt = 0;  ///< The number of the open attempt, or 0.
         State state = State::unknown;
         std::int8_t first = -1;  ///< The node that was asked before the others (rule W4), or -1.
-        /// While `taken`: the node whose key has outweighed the others' grants (rule G10), or -1.
-        std::int8_t veto = -1;
-        bool watched = false;   ///< Enough nodes will report its release.
-        bool mine = false;      ///< A lease of this service has it, whatever its state.
-        bool surveyed = false;  ///< The open survey or watch covers it.
+        bool watched = false;    ///< Enough nodes will report its release.
+        bool mine = false;       ///< A lease of this service has it, whatever its state.
+        bool surveyed = false;   ///< The open survey or watch covers it.
         /// `stuck` has lasted so long that the key may be free for clients that reach all nodes.
         bool out_of_reach = false;
         bool by_readers = false;  ///< The last refusal showed that readers have the key.

@@ -46,6 +46,8 @@ class KeyVotes {
     bool is_new() const noexcept { return is_new_; }
     /// Returns true from a grant by only some nodes until take_missing().
     bool lacks_votes() const noexcept { return lacks_votes_; }
+    /// Returns true while the only server may lack the key because of a restart or failover.
+    bool awaits_restore() const noexcept { return awaits_restore_; }
     bool operator==(const KeyVotes&) const = default;
 
     // ---- getting the lock, and giving it up ----
@@ -66,6 +68,7 @@ class KeyVotes {
     NodeSet take_for_release() noexcept { return std::exchange(may_hold_, {}); }
 
     // ---- putting a key back ----
+    void set_awaits_restore(bool awaits) noexcept { awaits_restore_ = awaits; }
     /// The node must not be in repairing().
     Repair begin_repair(int node, bool quarantined) noexcept;
     /// Returns true if the key is there and votes at once.
@@ -75,7 +78,7 @@ class KeyVotes {
     /// A reply shows that the node has the key. Returns true if that calls for a round.
     /// `quarantined`: the server may have been when it was asked.
     bool on_present(int node, bool quarantined) noexcept;
-    /// The key needs no round, because the counter of the only server vouches for it (rule G7).
+    /// The key needs no round, because the only server has given the lock to nobody else (rule G7).
     void accept(int node) noexcept;
 
     // ---- an extension ----
@@ -95,6 +98,7 @@ class KeyVotes {
     NodeSet proving_;
     bool is_new_ = false;
     bool lacks_votes_ = false;
+    bool awaits_restore_ = false;
 };
 
 }  // namespace quorumlock::protocol

@@ -30,8 +30,12 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
     if (mode_ == RestartGuard::off) return {};
     record_.merge(server.record, now);
     seen_.add(node);
-    if (doubts(server.promoted_at, now)) met_doubted_.add(node);
     oldest_ = std::min(oldest_, server.started == Instant::max() ? Instant::min() : server.started);
+    if (server.loss) {
+        nodes::Admission admission = on_loss(node, server.run_id, *server.loss);
+        admission.renews &= trusts_holders() || !server.replaced;
+        return admission;
+    }
     // A server that restarts soon after its promotion may have forgotten it.
     const bool was_promoted = server.replaced || mode_ == RestartGuard::strict;
     Server known{.node = node,
@@ -49,34 +53,28 @@ nodes::Admission Quarantines::on_handshake(int node, const nodes::ServerIdentity
     } else {
         return {};
     }
-    // Rule G5. A young server may have loaded its data until now.
-    if (known.first_seen && known.from + span_ > now) head_start_end_ = now + kShortHeadStart;
-    if (waives_all()) return waive(known, server, now);
-    const Instant until = known.until = end_for(known);
-    keep(std::move(known));
-    return {.quarantined_until = until, .renews = !server.replaced};
+    // No client knows of a predecessor, so the only server is new (rule G11).
+    if (trusts_holders() && known.first_seen) return {.renews = true};
+    return keep(std::move(known), /*may_have_other_keys=*/server.replaced);
 }
 
-nodes::Admission Quarantines::waive(const Server& server, const nodes::ServerIdentity& seen,
-                                    Instant now) {
-    nodes::Admission admission{.renews = true, .waived = end_for(server) > now};
-    added_for_proxy_ = {};
-    if (server.first_seen) {
-        // A moment earlier, so that the server votes when the service stops waiting for it.
-        if (server.from + span_ > now) {
-            admission.quarantined_until = head_start_end_ - Nanos{1};
-        }
-    } else if (!seen.replaced && seen.started > now - span_) {
-        if (seen.proxy_may_delay) added_for_proxy_ = kHeadStartForProxy;
-        admission.quarantined_until = now + kLongHeadStart + added_for_proxy_;
-    }
-    if (!server.first_seen) {
-        met_at_its_start_ = seen.was_loading || seen.started >= now - kUptimeRounding;
-    }
-    return admission;
+nodes::Admission Quarantines::on_loss(int node, std::string_view run_id,
+                                      const nodes::ServerLoss& loss) {
+    if (mode_ == RestartGuard::off) return {};
+    oldest_ = Instant::min();  // One such server rules out a first start (rule G3).
+    const bool is_strict = mode_ == RestartGuard::strict;
+    return keep({.node = node,
+                 .run_id = std::string(run_id),
+                 .from = loss.at,
+                 .longer = loss.in_failover || is_strict ? kCutOffPrimaryGrants : Nanos{0},
+                 .first_seen = false,
+                 .grants = loss.grants,
+                 .is_ruled_out = loss.is_ruled_out && !is_strict},
+                /*may_have_other_keys=*/loss.in_failover);
 }
 
-void Quarantines::keep(Server server) {
+nodes::Admission Quarantines::keep(Server server, bool may_have_other_keys) {
+    const Instant until = server.until = end_for(server);
     std::erase_if(servers_, [&](const Server& its) {
         return its.node == server.node && its.run_id == server.run_id && !its.run_id.empty();
     });
@@ -86,6 +84,7 @@ void Quarantines::keep(Server server) {
         servers_.erase(std::find_if(servers_.begin(), servers_.end(), of_node));
     }
     servers_.push_back(std::move(server));
+    return {.quarantined_until = until, .renews = trusts_holders() || !may_have_other_keys};
 }
 
 bool Quarantines::is_new(const Server& server) const {  // Rule G3
@@ -94,6 +93,7 @@ bool Quarantines::is_new(const Server& server) const {  // Rule G3
 }
 
 Instant Quarantines::end_for(const Server& server) const {
+    if (server.is_ruled_out) return {};  // Rule G12
     const bool recorded = server.first_seen && record_.in_first_start(server.run_id);
     const Nanos own = is_new(server) && mode_ == RestartGuard::automatic ? Nanos{0} : span_;
     // Rule G4: a server cannot have lost the locks of clients that came after its start.
@@ -112,14 +112,9 @@ bool Quarantines::first_start_lacks_nodes(Instant now) const {
            record_.span_needed_at(now) == Nanos{0};
 }
 
-Instant Quarantines::head_start_end(Instant now) const {
-    const bool waives = waives_all() || (all_seen_are_new(now) && seen_.size() == nodes_);
-    return waives ? head_start_end_ : Instant{};
-}
-
 bool Quarantines::decide_first_start(Instant now) {
     // Rule G3: a server that does not reply may be old, and have a lock that the others have lost.
-    if (seen_.size() < nodes_ || !all_seen_are_new(now) || now < head_start_end_) return false;
+    if (seen_.size() < nodes_ || !all_seen_are_new(now)) return false;
     first_start_ = now;
     std::vector<std::string_view> run_ids;
     bool ends_one = false;
@@ -173,13 +168,12 @@ std::size_t Quarantines::quarantined(Instant now) const {
     return static_cast<std::size_t>(nodes.size());
 }
 
-/// As long as the quarantine of a client that has seen the promotion.
-bool Quarantines::doubts(std::optional<Instant> promoted_at, Instant now) const {
-    if (!promoted_at) return false;
-    return now < end_for({.run_id = {},
-                          .from = *promoted_at,
-                          .longer = kCutOffPrimaryGrants,
-                          .first_seen = false});
+nodes::ServerLoss::Grants Quarantines::grants_since_loss(Instant now) const {
+    std::optional<nodes::ServerLoss::Grants> most;
+    for (const Server& server : servers_) {
+        if (server.until > now) most = std::max(most.value_or(server.grants), server.grants);
+    }
+    return most.value_or(nodes::ServerLoss::Grants::some);
 }
 
 }  // namespace quorumlock::protocol

@@ -48,7 +48,6 @@ Party Tally::leader() const {
 Standing Tally::standing() const {
     // A reader must yield to a waiting writer, so retrying would not help (rule C3).
     if (!refused_for(kWaitingWriterParty).empty()) return Standing::held;
-    if (!vetoes.empty()) return Standing::unsure;
     // We have won no vote. If this is a split, the clients that have votes will resolve it.
     if (votes.open.empty() && only_unnamed()) return Standing::held;
     const int most = leader() == kUnnamedParty ? 0 : refused_for(leader()).size();
@@ -66,7 +65,6 @@ void Settlement::note_stuck(const Tally& tally, Instant now) {
     });
     const int others = tally.nodes - (stuck_ | tally.mute()).size();
     if (!stuck_.empty() && others < quorum(tally.nodes)) return;
-    if (!(stuck_ & tally.vetoes).empty()) return;
     stuck_ = tally.votes.no;
     stuck_since_ = now;
     parties_ = tally.parties;
@@ -86,9 +84,7 @@ std::optional<Nanos> Settlement::next(const Tally& tally, const Pace& pace, Inst
     const Nanos trip = std::max(std::min(pace.round_trip, pace.time_limit), kShortestStep);
     const Nanos longest = std::clamp(4 * pace.time_limit, kShortestSettlement,
                                      std::max(kLongestSettlement, kRoundsToSettle * trip));
-    // Competitors take a vetoed majority for a holder and give up, so its client waits until they
-    // have undone their keys (rule G10).
-    const Nanos stuck_limit = standing == Standing::unsure && tally.vetoes.empty()
+    const Nanos stuck_limit = standing == Standing::unsure
                                   ? std::min(std::max(kHolderStays, 4 * trip), longest / 4)
                                   : longest / 4;
     if (now - stuck_since_ >= stuck_limit || now - began_ >= longest) return std::nullopt;

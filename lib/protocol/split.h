@@ -32,8 +32,6 @@ struct Tally {
     int nodes = 0;
     Votes votes{};
     std::array<Party, limits::kMaxNodes> parties{};  ///< Valid for the nodes in votes.no.
-    /// These refusals have outweighed a majority that needed a promoted server. Rule G10.
-    NodeSet vetoes{};
 
     /// Whether the refusals prove a holder, as a quorum of refusals for one token does (rule V1).
     Standing standing() const;

@@ -397,9 +397,6 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         announcement_.on_met_readers(caller.has_time(now), now);
         why.remaining = std::min(why.remaining.value_or(Nanos::max()), Announcement::kLasts / 2);
     }
-    // Rule G10: only a waiter checks a vetoed key again soon. A try goes on to the other slots.
-    const bool vetoed = !why.vetoes.empty();
-    if (!caller.waits) why.vetoes = {};
     const bool at_first = keys_.on_refused(caller.attempt, why, now, random);
     on_abandoned(caller);
     // The error of a wait must say what all nodes answered.
@@ -415,9 +412,8 @@ void Waiting::on_refused(Caller& caller, Refusal why, Instant now, std::uint64_t
         announcement_.on_needless();
         return;
     }
-    // Another survey would find a vetoed slot free again (rule G10).
     if (++caller.refusals <= kMaxResurveys && keys_.size() > 1 && !was_woken(caller) &&
-        !surveys_.had_no_quorum() && !vetoed)
+        !surveys_.had_no_quorum())
         caller.needs_survey = surveys_.next_number();
     if (!caller.waits) return;
     refused_reader_ = caller.shared;

@@ -2,6 +2,7 @@
 
 #include <utility>
 
+#include "lib/base/error_parts.h"
 #include "lib/service/errors.h"
 #include "lib/service/handles/service_ref.h"
 
@@ -10,16 +11,20 @@ namespace quorumlock::detail {
 BlockEnd::BlockEnd(const Lock& lock) noexcept
     : given_up_(ServiceRef::was_given_up(lock)),
       held_(lock.held()),
-      lost_(ServiceRef::was_lost(lock)) {}
+      lost_(ServiceRef::was_lost(lock)),
+      met_evictions_(ServiceRef::met_evictions(lock)) {}
 
 Result<void> BlockEnd::verdict(const Result<void>& released) const {
     if (given_up_) return {};
-    if (released) return held_ ? Result<void>() : lost_in_block_error();
+    if (released && held_) return {};
+    if (released) return noting_evictions(lost_in_block_error(), met_evictions_);
     const Error& why = released.error();
     // The lock was valid until the work ended. Servers that don't answer the release cannot change
     // that (rule R7).
     if (held_ && why.code() != Errc::not_held) return {};
-    return why.code() == Errc::closed && !lost_ ? why : lost_in_block_error(why.nodes());
+    if (why.code() == Errc::closed && !lost_) return why;
+    return noting_evictions(lost_in_block_error(why.nodes()),
+                            met_evictions_ || ErrorParts::of(why).met_evictions);
 }
 
 Error lost_in_block_error(std::vector<NodeReport> nodes) {
@@ -45,8 +50,11 @@ Operation<void> end_block(Lock& lock, const std::stop_token& stop) {
 /// called.
 Result<void> end_with_lock(Lock& lock, const std::stop_token& stop) {
     const BlockEnd end(lock);
-    if (end.given_up() || end.verdict(ServiceRef::release_for_block(lock, stop).get())) return {};
-    return lost_in_function_error(lock.resource());
+    if (end.given_up()) return {};
+    const Result<void> verdict = end.verdict(ServiceRef::release_for_block(lock, stop).get());
+    if (verdict) return {};
+    return noting_evictions(lost_in_function_error(lock.resource()),
+                            ErrorParts::of(verdict.error()).met_evictions);
 }
 
 }  // namespace quorumlock::detail

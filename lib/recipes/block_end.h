@@ -21,6 +21,7 @@ class BlockEnd {
     bool given_up_;
     bool held_;
     bool lost_;
+    bool met_evictions_;
 };
 
 /// Returns the error `lost` of that verdict. `nodes`: what the servers said at the release.

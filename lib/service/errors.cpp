@@ -197,6 +197,11 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
             "; servers that have just started grant locks at once only if all servers reply, "
             "so start the missing ones, or try again in " +
             short_duration(*report.quorum_in);
+    } else if (report.quorum_in && total == 1) {
+        text =
+            "the server may have lost locks in a restart or failover, so it grants no new ones "
+            "for " +
+            short_duration(*report.quorum_in) + " more";
     } else if (report.quorum_in) {
         text += "; servers that restarted grant no locks for a while, so try again in " +
                 short_duration(*report.quorum_in);
@@ -215,20 +220,6 @@ Error no_quorum(const char* what, int yes, const RoundReport& report) {
             spelled("node_timeout"), short_duration(report.time_limit));
     }
     return {Errc::no_quorum, std::move(text), lines(report)};
-}
-
-/// A majority may have granted the lock even so, if it needs a promoted server (rule G10).
-std::string cut_short_text(const RoundReport& report) {
-    std::string promoted;
-    report.unvouched.each([&](int node) {
-        promoted +=
-            (promoted.empty() ? "" : " and ") + report.labels[static_cast<std::size_t>(node)];
-    });
-    if (promoted.empty()) return "the wait ended before a quorum had answered";
-    return "the wait ended before all servers had answered; " + promoted +
-           (report.unvouched.size() == 1 ? " was" : " were") +
-           " promoted recently and may have lost locks, so a majority is not enough. Use a longer "
-           "wait, or none";
 }
 
 bool is_foreign(const NodeReport& node) {
@@ -270,11 +261,7 @@ Error contended_error(const RoundReport& report) {
             holder.empty() ? "another client has the lock" : "the lock is held by " + holder;
     }
     parts.text += expiry_text(parts.holder_remaining);
-    if (report.vetoed) {
-        parts.text +=
-            "; only a minority of the servers has its key, but a server that was promoted may "
-            "have lost it";
-    } else if (!report.held_here && servers_disagree(report)) {
+    if (!report.held_here && servers_disagree(report)) {
         parts.leftover_advice = env::lasting([] { return leftover_advice("it", "NAME"); });
     }
     return std::move(parts).error();
@@ -329,7 +316,8 @@ Error acquire_error(protocol::AcquireDecision decision, bool cut_by_caller,
                 : "the nodes took so long to answer that too little of the TTL was left";
         return {Errc::expired, "acquired too late: " + why + "; use a longer TTL", lines(report)};
     }
-    if (cut_by_caller) return {Errc::timed_out, cut_short_text(report), lines(report)};
+    if (cut_by_caller)
+        return {Errc::timed_out, "the wait ended before a quorum had answered", lines(report)};
     Error error = no_quorum("granted", report.votes.yes.size(), report);
     if (report.long_quarantine.empty()) return error;
     return with_ending(error, report.long_quarantine);

@@ -70,9 +70,6 @@ struct RoundReport {
     Nanos time_limit;
     Nanos wall;              ///< The wall clock, since 1970.
     bool held_here = false;  ///< This service already holds the lock.
-    bool vetoed = false;     ///< A minority has outweighed a promoted server (rule G10).
-    /// Promoted servers whose grants would have counted if the others had had more time.
-    NodeSet unvouched{};
     /// Restarted servers are to blame if there is no quorum, and this is how long it takes until
     /// enough of them may vote.
     std::optional<Nanos> quorum_in{};

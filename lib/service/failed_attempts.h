@@ -23,7 +23,7 @@ struct FailedAttempts {
 
     std::optional<Error> error;  ///< From the last attempt. The caller gets it if the outage lasts.
     Instant next_at{};           ///< No attempt begins earlier.
-    protocol::RetryLimit limit;  ///< No attempt begins after its end.
+    Instant limit{};             ///< No attempt begins after this.
     /// A try whose connections have died waits for new ones until then, but only once.
     std::optional<Instant> reconnected_by;
     std::vector<Key> keys;  ///< An acquire may have left these on the servers.

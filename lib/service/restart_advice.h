@@ -2,16 +2,30 @@
 #pragma once
 
 #include <cstddef>
+#include <format>
 #include <string>
+
+#include <quorumlock/options.h>
+
+#include "lib/base/spelling.h"
 
 namespace quorumlock::detail {
 
 /// To be appended to the text about the quarantine.
-inline std::string restart_advice_text(std::size_t nodes) {
-    return std::string("; to prevent outages during updates, ") +
-           (nodes < 3 ? "use three servers, and " : "") +
-           "let each server's quarantine end before the next restart or failover (see \"When "
-           "somebody else restarts your servers\" in the manual)";
+inline std::string restart_advice_text(std::size_t nodes, RestartGuard guard) {
+    std::string text;
+    if (nodes > 1) {
+        text = std::format(
+            "; to prevent outages during updates, {}let each server's quarantine end before the "
+            "next restart or failover (see \"When somebody else restarts your servers\" in the "
+            "manual)",
+            nodes < 3 ? "use three servers, and " : "");
+    }
+    if (guard == RestartGuard::strict) return text;  // It ends no quarantine early.
+    return std::format(
+        "{}; if no data was lost, run quorumlock nodes --end-quarantine, or accept the risk of two "
+        "holders: set {} (--restart-guard) to off",
+        text, spelled("restart_guard"));
 }
 
 }  // namespace quorumlock::detail

@@ -1,4 +1,4 @@
-// What a node says about a server whose restarts or failovers it cannot see. Rules G6 and G9.
+// What a node says about a server that can lose a lock unnoticed. Rules G6 and G9.
 #pragma once
 
 #include <format>
@@ -14,6 +14,14 @@ inline std::string unguarded_text(std::string_view hidden) {
         "does not report {} in INFO, so strict would miss a restart or failover. Allow INFO or use "
         "another server, or accept the risk: set {} (--restart-guard) to auto",
         hidden, spelled("restart_guard"));
+}
+inline std::string evicting_text(std::string_view policy, bool is_strict) {
+    return std::format(
+        "{} (maxmemory-policy {}), which gives a lock two holders. Set maxmemory-policy to "
+        "noeviction, or give the locks another server",
+        is_strict ? "may evict held locks when its memory is full, so strict refuses it"
+                  : "evicts held locks before most other keys when its memory is full",
+        policy);
 }
 inline constexpr const char* kUnsureOfDatabase =
     "seems to be behind a proxy, which may forget the database, and refuses SELECT in a script, so "

@@ -23,8 +23,9 @@ class NodeQuarantine {
     Nanos time_left() const noexcept {
         return std::max(alarm_.when() - env_.event_now(), Nanos{0});
     }
+    bool trusts_keys() const noexcept { return renews_ || !active(); }
     bool refuses(const Ask& ask) const noexcept {
-        return active() && traits_of(ask.step).votes && !ask.restores &&
+        return active() && traits_of(ask.step).votes && !ask.restores && !ask.by_holder &&
                !(renews_ && ask.step == Step::extend);
     }
 
@@ -39,6 +40,8 @@ class NodeQuarantine {
             end();
         }
     }
+    /// For describe().
+    void note_failover(bool is_failover) noexcept { is_failover_ = is_failover; }
     void last_until(Instant until) {
         begun_ = true;
         env_.arm(alarm_, until);
@@ -54,7 +57,7 @@ class NodeQuarantine {
         char text[160];
         std::snprintf(text, sizeof text,
                       "%s, and may have lost its locks: it grants no new ones for %.1f s more",
-                      renews_ ? "started recently" : "was promoted or replaced",
+                      renews_ && !is_failover_ ? "started recently" : "was promoted or replaced",
                       std::chrono::duration<double>(time_left()).count());
         cause.kind = CauseClass::quarantined;
         cause.text.assign(text);
@@ -65,6 +68,7 @@ class NodeQuarantine {
     env::Timer& alarm_;
     bool begun_ = false;   ///< Until the alarm fires.
     bool renews_ = false;  ///< See Admission.
+    bool is_failover_ = false;
 };
 
 }  // namespace quorumlock::nodes

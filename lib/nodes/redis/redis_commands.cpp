@@ -3,7 +3,6 @@
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
 #include "lib/nodes/node_uri.h"
-#include "lib/protocol/quarantine.h"
 
 namespace quorumlock::nodes {
 
@@ -39,8 +38,6 @@ std::string key_beside(std::string_view prefix, std::string_view resource) {
 std::string mark_key(std::string_view job) { return key_beside(kMarkPrefix, job); }
 
 std::string promotion_key(const NodeOptions& options) {
-    // The basic ACL allows every key that begins like the restart record (rule G10).
-    if (options.doubts_promotions()) return options.record_key + ":promoted";
     return (options.commands ? options.commands->prefix() : "") + std::string(kPromotionPrefix);
 }
 
@@ -68,8 +65,9 @@ std::int64_t RedisCommands::plain_start(bool expects_new, const Proposal& propos
                                         const ServerClock& clock, Instant now) const {
     if (!protocol::may_start_unchecked(retention_) || !(all_new_ || expects_new)) return 0;
     if (proposes_) return proposal.number;
-    // The only server has no quarantine. Its clock must pass the number within the head start.
-    const bool near = clock.is_reliable() && clock.lead() < protocol::kShortHeadStart / 2;
+    // FLUSHALL starts no quarantine, so the only server's clock must soon pass the number.
+    constexpr Nanos kMaxPlainLead = std::chrono::milliseconds(25);
+    const bool near = clock.is_reliable() && clock.lead() < kMaxPlainLead;
     return near && proposal.number == 0 ? in_us(clock.to_server(now) + clock.lead()) : 0;
 }
 

@@ -1,5 +1,5 @@
 // One Redis or Valkey server, with one vote. Its commands go through one connection, in order, so
-// an undo never overtakes its acquire. Rules N1..N11, G1, G2, G9 and W1 of the protocol.
+// an undo never overtakes its acquire. Rules N1..N11, G1, G2, G9, G10 and W1 of the protocol.
 //
 // Its parts:
 //  - RedisConnector: makes the connection
@@ -9,11 +9,13 @@
 //  - RedisPipeline: commands that have no reply yet
 //  - HeldVotes: replies that wait for the proof of who sent them
 //  - NodeQuarantine: the time in which the server may not vote
+//  - KeptMark, in the connector: what all clients know about locks that it may have lost
 //  - UndoSchedule: undos that cannot be sent yet
 //  - ServerClock: the server's wall clock
 //  - RedisWakeups: the second connection, on which the server reports changes
 #pragma once
 
+#include <functional>
 #include <memory>
 #include <optional>
 #include <span>
@@ -79,6 +81,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool can_wake() const noexcept override { return wakeups_.tracking() && ready(); }
     void end_quarantine() override;
     void set_quarantine(std::string_view run_id, Instant until) override;
+    void skip_probation() override { connector_.skip_probation(); }
     void update_record(std::span<const RecordEntry> entries) override;
     void reconnect() override { reconnect_with({silence_timeout()}); }
     void reconnect_before_expiry() override {
@@ -106,7 +109,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool has_known_owners() const noexcept { return connector_.server().has_known_owners; }
     /// For a member that has slots again: finds out now whether it was a replica meanwhile.
     void check_history() {
-        if (replies() && is_member_among_nodes()) sender_.ping();
+        if (replies() && is_guarded_member()) sender_.ping();
     }
     /// Returns true once after a sign that this member has lost slots.
     bool take_map_suspicion() noexcept { return std::exchange(suspects_map_, false); }
@@ -129,6 +132,17 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     }
     /// Likewise for the restart record.
     void keep_record_at(std::string key) { connector_.admission().keep_record_at(std::move(key)); }
+    /// Likewise for the mark.
+    void keep_mark_at(std::string key);
+    /// The mark says what all clients know about the server that is being admitted.
+    bool has_mark() const noexcept { return connector_.admission().has_mark(); }
+    /// When this node last saw the primary with that master_replid grant locks, if it has.
+    std::optional<Instant> saw_granting(std::string_view replication_id) const noexcept;
+    /// A promoted member has another address than its primary, so only the cluster can say this.
+    /// `find` takes a master_replid.
+    void ask_for_predecessor(std::function<std::optional<Instant>(std::string_view)> find) {
+        find_predecessor_ = std::move(find);
+    }
     /// How a cluster member is asked while the key's slot moves.
     struct Route {
         bool importing = false;          ///< It is the slot's new server: send ASKING first.
@@ -160,7 +174,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
 
     // The connection.
     std::optional<Cause> on_connecting() override { return events_->on_connecting(index_); }
+    std::optional<Instant> inherited() const override;
+    void on_probation() override { notify(); }
     Verdict on_candidate(const Candidate& candidate) override;
+    Cause why_unfit(const ServerIdentity& identity) const;
     void on_ready(Former former) override;
     void on_attempt_failed(const Cause& cause) override;
     void on_heard() override;
@@ -178,21 +195,25 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
         if (silence_.check_early(pipeline_.empty(), urgency, connector_.round_trip())) notify();
     }
     void notify();
-    /// Among several nodes, a successor's quarantine must begin soon after the failover. At the
-    /// next call, which may be days later, it could overlap that of another node (rule G1).
+    /// A successor's quarantine must begin soon after the failover, and not at the next call, which
+    /// may be days later (rule G1).
     void suspect_map() {
-        if (!is_member_among_nodes()) return;
+        if (!is_guarded_member()) return;
         suspects_map_ = true;
         notify();
     }
-    /// A cluster's member, in a service that has several nodes and guards against restarts.
-    bool is_member_among_nodes() const noexcept {
-        const bool is_alone = options_.commands && options_.commands->has_one_node();
-        return connector_.uri().in_cluster && options_.safety != SafetyMode::trusting && !is_alone;
+    bool is_guarded_member() const noexcept {
+        return connector_.uri().in_cluster && options_.guard != RestartGuard::off;
     }
     RedisSession& session() noexcept { return connector_.session(); }
     const RedisSession& session() const noexcept { return connector_.session(); }
     KnownServer& known_server() noexcept { return connector_.known_server(); }
+
+    // The quarantine and the mark, in redis_node_guard.cpp.
+    KeptMark& mark() noexcept { return connector_.admission().mark(); }
+    void watch_mark();
+    void exchange_mark();
+    void on_reply_to(requests::ExchangeMark, const resp::Value& reply);
 
     // Sending.
     /// Also true after the server has closed an idle connection. Commands then wait for the next
@@ -229,6 +250,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_bad_reply() { lose(connector_.bad_reply()); }
     void finish(const Answer& answer);
     void finish_unheard();
+    bool may_show_eviction(const Outstanding& entry, const Answer& answer) const noexcept;
     void hold(const Answer& answer);
     void on_failed_proof(std::string_view error);
 
@@ -259,6 +281,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     env::TimerOf<&RedisNode::on_alarm> alarm_{*this};
     env::TimerOf<&RedisNode::send_undos> undo_alarm_{*this};
     env::TimerOf<&RedisNode::end_quarantine> quarantine_alarm_{*this};
+    env::TimerOf<&RedisNode::exchange_mark> mark_alarm_{*this};
     env::TaskOf<&RedisNode::run_later> later_{*this};
 
     const std::shared_ptr<RedisCommands> commands_;
@@ -280,6 +303,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool wakes_all_ = false;  ///< run_later() wakes all waiters.
     bool watched_ = false;    ///< Somebody waits for locks.
     bool suspects_map_ = false;
+    bool has_evicted_ = false;
+    std::function<std::optional<Instant>(std::string_view)> find_predecessor_;
     bool has_routes_ = false;  ///< A proxy has passed INFO and a lock to different servers.
     std::string text_;         ///< Answer::text of a mark points to it.
     Refusal refusal_;          ///< The last error reply.

@@ -62,6 +62,14 @@ class RedisSender {
     void log_in(std::string_view command) { send_housekeeping(requests::LogIn{command}); }
     void ask_for_slots(requests::Slots::Events& to) { send_housekeeping(requests::Slots{&to}); }
     void update_record(std::span<const RecordEntry> entries);
+    void exchange_mark(std::string_view command) {
+        send_housekeeping(requests::ExchangeMark{command});
+    }
+    /// Like identify_once(), but the reply also shows whether the server has evicted keys.
+    void ask_for_evictions() {
+        if (!pipeline_.has_identify())
+            pipeline_.mark_identify(send_housekeeping(requests::Identify{/*with_evictions=*/true}));
+    }
     /// The next command is for a slot that this cluster member is importing.
     void asking();
     /// Directs the server's notifications to the connection with this id.

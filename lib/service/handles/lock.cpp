@@ -212,6 +212,10 @@ bool detail::ServiceRef::was_lost(const Lock& lock) noexcept {
     return lock.lease_ != nullptr && lock.lease_->hold() == Hold::lost;
 }
 
+bool detail::ServiceRef::met_evictions(const Lock& lock) noexcept {
+    return lock.lease_ != nullptr && lock.lease_->met_evictions.load();
+}
+
 bool detail::ServiceRef::was_given_up(const Lock& lock) noexcept {
     return has_no_lock(lock.lease_) || lock.lease_->hold() == Hold::let_go;
 }

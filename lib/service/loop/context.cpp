@@ -63,6 +63,11 @@ void Context::warn(std::string_view text, std::stop_token withdrawn) {
     }
 }
 
+bool Context::has_evicting_server() const {
+    return std::ranges::any_of(nodes(),
+                               [](const auto& node) { return node->status().has_evicted; });
+}
+
 void Context::warn_about_lock(std::string_view key, std::string_view what, LossKind kind) {
     if (observer_takes_warnings_ || !losses_.is_first(kind)) return;
     const std::string name(key.substr(settings_.options.prefix.size()));

@@ -76,6 +76,8 @@ class Context {
     const protocol::CallLimits& call_limits() const noexcept { return settings_.call_limits; }
     const Nodes& nodes() const noexcept { return nodes_; }
     nodes::Node& node(int i) const noexcept { return *nodes_[static_cast<std::size_t>(i)]; }
+    /// See NodeStatus::has_evicted.
+    bool has_evicting_server() const;
     int node_count() const noexcept { return static_cast<int>(nodes_.size()); }
     NodeSet all_nodes() const noexcept { return NodeSet::first(node_count()); }
     const std::vector<std::string>& labels() const noexcept { return labels_; }

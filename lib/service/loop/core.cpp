@@ -1,17 +1,14 @@
 #include "lib/service/loop/core.h"
 
 #include <algorithm>
-#include <format>
 #include <string>
 #include <utility>
 
 #include "lib/base/bounds.h"
 #include "lib/base/cause_parts.h"
 #include "lib/base/check.h"
-#include "lib/base/spelling.h"
 #include "lib/env/secrets.h"
 #include "lib/service/errors.h"
-#include "lib/service/first_start_notice.h"
 #include "lib/service/long_quarantine_text.h"
 #include "lib/service/loop/holding/host_wait.h"
 #include "lib/service/loop/servers/server_risks.h"
@@ -29,39 +26,12 @@ constexpr Nanos kGrace = std::chrono::milliseconds(100);
 /// How often a call checks whether the nodes have reconnected after a pause of the process.
 constexpr Nanos kRecheckStep = std::chrono::milliseconds(5);
 
-std::string restart_notice() {
-    return std::format(
-        "the only server has just restarted, and grants locks at once. If it lost its data, a lock "
-        "may now have two holders. To wait after a restart instead, set {} (--restart-guard) to "
-        "strict",
-        spelled("restart_guard"));
-}
-
-std::string failover_notice() {
-    return std::format(
-        "the only server has just been promoted or replaced, and grants locks at once. If it lacks "
-        "a lock of the former primary, that lock may now have two holders. To wait after a "
-        "failover instead, set {} (--restart-guard) to strict",
-        spelled("restart_guard"));
-}
-
 /// Changes the parts too, because `doctor` writes its text from them.
 void append_to(std::string& text, std::shared_ptr<const CauseParts>& parts, std::string_view more) {
     CauseParts longer = CauseParts::of({CauseClass::none, text, parts});
     longer.append(more);
     text = longer.text();
     parts = std::make_shared<CauseParts>(std::move(longer));
-}
-
-/// Rule G5: the service begins to run, so the holders' head start is over even if it was cut short.
-void end_head_start(Context& context) {
-    protocol::Quarantines& quarantines = context.servers().quarantines();
-    const Instant end = quarantines.head_start_end(context.env().event_now());
-    const bool settled = std::all_of(context.nodes().begin(), context.nodes().end(),
-                                     [](const auto& node) { return node->settled(); });
-    if (!settled || end <= context.env().event_now()) return;
-    if (quarantines.waives_all()) context.node(0).end_quarantine();
-    if (quarantines.decide_first_start(end)) context.notice(first_start_notice());
 }
 
 /// Tests use memory nodes on purpose, so only an observer is notified of these.
@@ -159,9 +129,24 @@ nodes::Admission Core::on_handshake(int index, const nodes::ServerIdentity& iden
     const NodeSet trusted = context_.servers().trusted_clocks();
     context_.all_nodes().each([&](int i) { context_.node(i).trust_clock(trusted.has(i)); });
     if (admission.refused.kind == CauseClass::none) restarts_.on_handshake(index, identity);
-    if (admission.waived) context_.notice(identity.replaced ? failover_notice() : restart_notice());
     if (context_.life.keeps_locks()) gauges_.update();
     return admission;
+}
+
+nodes::Admission Core::on_loss(int index, std::string_view run_id, const nodes::ServerLoss& loss) {
+    return context_.servers().quarantines().on_loss(index, run_id, loss);
+}
+
+/// A probation is short, and a new server must work without a `wait` (rule G11). `latest`: a caller
+/// can wait no longer.
+bool Core::awaits_probation(Instant latest) {
+    bool awaits = false;
+    for (const auto& node : context_.nodes()) {
+        if (!node->status().on_probation) continue;
+        awaits = true;
+        if (env_.event_now() >= latest) node->skip_probation();
+    }
+    return awaits;
 }
 
 void Core::consider_running() {
@@ -182,16 +167,25 @@ void Core::consider_running() {
     });
     wait_until = std::min(wait_until, latest);
     const int needed = protocol::quorum(context_.node_count());
+    const bool had_probation =
+        std::exchange(has_probation_, ready.size() < needed && awaits_probation(latest));
+    if (has_probation_) {
+        quorum_seen_ = false;
+        env_.disarm(connect_timer_);
+        if (latest > env_.event_now() && latest != Instant::max()) env_.arm(connect_timer_, latest);
+        return;
+    }
+    if (had_probation) {
+        // The other nodes have had their time, so this only lets those that are as far finish.
+        connect_end_ = std::max(connect_end_, env_.event_now() + kGrace);
+        env_.arm(connect_timer_, connect_end_);
+    }
     if (settled == context_.node_count() && wait_until > env_.event_now()) {
         env_.arm(connect_timer_, wait_until);
     } else if (settled == context_.node_count()) {
         run();
     } else if (ready.size() >= needed) {
-        // A node that is still connecting may have the key that a promoted server has lost
-        // (rule G10).
-        const bool doubts =
-            ready.minus(context_.servers().quarantines().met_doubted()).size() < needed;
-        const Instant soon = doubts ? connect_end_ : env_.event_now() + kGrace;
+        const Instant soon = env_.event_now() + kGrace;
         const Instant end = std::min(
             std::exchange(quorum_seen_, true) ? connect_timer_.when() : connect_end_, soon);
         env_.arm(connect_timer_, std::min(end, latest));
@@ -199,6 +193,7 @@ void Core::consider_running() {
 }
 
 void Core::on_connect_timer() {
+    if (has_probation_) return consider_running();
     const Instant now = env_.event_now();
     const Instant end = password_requests_.first_logins_end();
     if (quorum_seen_ || now >= end) return run();
@@ -210,7 +205,6 @@ void Core::run() {
     context_.life.on_connected();
     env_.disarm(connect_timer_);
     context_.servers().on_opened();
-    end_head_start(context_);
     restarts_.update();
     gauges_.update();
     operations_.each([&](OperationState& operation) {
@@ -250,7 +244,8 @@ void Core::admit(OperationState& operation) {
         if (operation.wait <= Nanos{0}) return;
         env_.arm(operation.timer(), operation.deadline);
         // Only a short wait can change how long the service waits for the servers.
-        if (operation.deadline - operation.wait / 2 < connect_timer_.when()) consider_running();
+        if (has_probation_ || operation.deadline - operation.wait / 2 < connect_timer_.when())
+            consider_running();
     } else if (awaits_recheck(operation)) {
         operation.stage = CallStage::rechecking;
         env_.arm(operation.timer(), env_.event_now() + kRecheckStep);

@@ -17,7 +17,6 @@ constexpr Nanos kPollWithQuorum = std::chrono::milliseconds(5);
 /// A fleet that polled faster would take the processor from its own handshakes. No call is delayed
 /// by this, because a change of a node and the end of a call's time cause a look too.
 constexpr Nanos kPollWithoutQuorum = std::chrono::milliseconds(50);
-static_assert(kPollWithoutQuorum < protocol::kHeadStartForProxy, "a poll must notice that time");
 /// A new lock usually has all votes by then, so it no longer depends on a server that has failed.
 constexpr Nanos kWaitForMissingVote = std::chrono::seconds(1);
 
@@ -35,11 +34,8 @@ bool is_lasting(CauseClass why) {
            why == CauseClass::wrong_data || why == CauseClass::closed;
 }
 
-/// During the holders' head start, a server only extends and deletes keys. A release whose delay is
-/// over deletes its key.
-bool sets_new_token(const OperationState& operation, const Lease* lease, Instant now) {
-    if (operation.verb == Verb::release_lock) return lease != nullptr && now < lease->kept_until;
-    return operation.verb == Verb::acquire || operation.verb == Verb::downgrade;
+bool is_for_a_held_lock(const OperationState& operation) {
+    return operation.target() == Target::handle || operation.verb == Verb::release_token;
 }
 
 }  // namespace
@@ -72,20 +68,19 @@ bool RetryQueue::may_be_first_start() const {
 }
 
 RetryQueue::Prospect RetryQueue::prospect() const {
-    const Nanos for_proxy = context_.servers().quarantines().added_for_proxy();
     const Prospect if_late = may_be_first_start() ? Prospect::first_start : Prospect::none;
     std::vector<Prospect> all;
     for (const auto& node : context_.nodes()) {
         const nodes::NodeStatus status = node->status();
         const CauseClass why = status.cause.kind;
-        const Instant votes_from =
-            context_.env().event_now() + std::max(status.quarantined - for_proxy, Nanos{0});
+        const Instant votes_from = context_.env().event_now() + status.quarantined;
         if (node->ready()) {
             all.push_back(Prospect::ready);
         } else if (why == CauseClass::broken || why == CauseClass::unresponsive ||
                    why == CauseClass::none) {
             all.push_back(Prospect::reconnecting);
-        } else if (status.quarantined > Nanos{0} && status.quarantined <= for_proxy) {
+        } else if (why == CauseClass::quarantined && votes_from > rounds_.outage().grace_end() &&
+                   context_.servers().quarantines().trusts_holders()) {
             all.push_back(Prospect::holders_only);
         } else {
             const bool is_late = is_lasting(why) || votes_from > rounds_.outage().grace_end();
@@ -99,19 +94,11 @@ RetryQueue::Prospect RetryQueue::prospect() const {
 /// Only an acquire waits for a first start. A quarantined server answers the other calls.
 bool RetryQueue::is_hopeless(const OperationState& operation, Prospect nodes) {
     return nodes == Prospect::none ||
+           (nodes == Prospect::holders_only && !is_for_a_held_lock(operation)) ||
            (nodes == Prospect::first_start && operation.verb != Verb::acquire);
 }
 
-/// Returns true if the call cannot get a vote in the time that is added for a proxy. That time then
-/// does not count against its grace (rule A10).
-bool RetryQueue::await_head_start(OperationState& operation, const Lease* lease) const {
-    const Instant now = context_.env().event_now();
-    if (!sets_new_token(operation, lease, now)) return false;
-    operation.failed->limit.outlast_head_start(now + context_.node(0).status().quarantined);
-    return true;
-}
-
-void RetryQueue::retry_or_fail(OperationState& operation, Error error, protocol::RetryLimit limit,
+void RetryQueue::retry_or_fail(OperationState& operation, Error error, Instant limit,
                                Lease* lease) {
     const Instant now = context_.env().event_now();
     const bool has_begun =
@@ -119,18 +106,17 @@ void RetryQueue::retry_or_fail(OperationState& operation, Error error, protocol:
     if (is_outage(error, has_begun)) {
         rounds_.outage().on_failure();
         operation.failed_attempts().met_outage = true;
-        limit.end = std::min(limit.end, rounds_.outage().grace_end());
+        limit = std::min(limit, rounds_.outage().grace_end());
     } else if (operation.lacked_votes && has_majority_of_replies(error)) {
-        limit.end = std::min(
-            limit.end, operation.failed ? operation.failed->limit.end : now + kWaitForMissingVote);
+        limit =
+            std::min(limit, operation.failed ? operation.failed->limit : now + kWaitForMissingVote);
     } else {
         return operations_.fail(operation, std::move(error));
     }
     FailedAttempts& failed = operation.failed_attempts();
     failed.limit = limit;
     const Prospect nodes = prospect();
-    if (nodes == Prospect::holders_only) await_head_start(operation, lease);
-    if (now >= std::max(failed.limit.end, failed.reconnected_by.value_or(now)) ||
+    if (now >= std::max(failed.limit, failed.reconnected_by.value_or(now)) ||
         is_hopeless(operation, nodes))
         return operations_.fail(operation, std::move(error));
     // Within a round trip, the other nodes notice that their connections are gone too.
@@ -162,18 +148,16 @@ void RetryQueue::retry_due_calls() {
         OperationState& operation = calls_.first()->operation;
         FailedAttempts& failed = *operation.failed;
         calls_.remove(operation.waiter);
-        bool is_served = nodes == Prospect::ready;
-        if (nodes == Prospect::holders_only)
-            is_served = !await_head_start(operation, operation.lease);
+        const bool is_served = nodes == Prospect::ready || nodes == Prospect::holders_only;
         const bool reconnects = nodes >= Prospect::reconnecting && now < failed.reconnected_by;
         // The time may have run out while the process was paused, and then the error is old.
         const bool rechecks = was_paused && operation.verb == Verb::acquire &&
                               !context_.call_limits().timeout_end(operation.started);
-        const bool has_time = now < failed.limit.end || reconnects || rechecks;
+        const bool has_time = now < failed.limit || reconnects || rechecks;
         // Without a prospect, the next attempt gets the error that says why.
         const bool asks = is_hopeless(operation, nodes) || (is_served && now >= failed.next_at);
         if (has_time && !asks) {
-            for (const Instant end : {failed.limit.end, failed.reconnected_by.value_or(now)}) {
+            for (const Instant end : {failed.limit, failed.reconnected_by.value_or(now)}) {
                 if (end > now) next_look = std::min(next_look, end);
             }
             calls_.push_back(operation.waiter);

@@ -21,8 +21,8 @@ class RetryQueue {
         rounds.outage().wake_on_change(timer_);
     }
 
-    /// Fails the call, unless it can try again within `limit`. `lease`: that of its handle, if any.
-    void retry_or_fail(OperationState& operation, Error error, protocol::RetryLimit limit,
+    /// Fails the call, unless it can try again before `limit`. `lease`: that of its handle, if any.
+    void retry_or_fail(OperationState& operation, Error error, Instant limit,
                        Lease* lease = nullptr);
     /// Takes the operation out, if it is queued.
     void remove(OperationState& operation);
@@ -35,8 +35,7 @@ class RetryQueue {
         none,
         first_start,  ///< Quarantines are in the way, but the missing servers may end them.
         may_return,
-        holders_only,  ///< All that is left of the holders' head start is the time added for a
-                       ///< proxy.
+        holders_only,  ///< The only node is quarantined, but serves the locks that are held.
         reconnecting,
         ready,
     };
@@ -45,7 +44,6 @@ class RetryQueue {
     bool may_be_first_start() const;
     Prospect prospect() const;
     static bool is_hopeless(const OperationState& operation, Prospect nodes);
-    bool await_head_start(OperationState& operation, const Lease* lease) const;
     void retry_due_calls();
 
     Context& context_;

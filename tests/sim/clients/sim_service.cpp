@@ -74,17 +74,16 @@ void SimService::open() {
     const bool strict = plan_.options.restart_guard == RestartGuard::strict;
     // Strict would refuse a server without INFO, and such a world would test little.
     const bool all_have_info = std::ranges::none_of(world_plan_.nodes, &NodePlan::no_info);
-    const nodes::NodeOptions node_options{
-        plan_.options.connect_timeout,
-        plan_.options.max_backlog,
-        plan_.options.client_name,
-        settings->options.fence_retention,
-        std::make_shared<nodes::RedisCommands>(settings->options.fence_retention,
-                                               plan_.options.prefix, node_count(),
-                                               world_plan_.guesses_new_names),
-        detail::safety_mode_for(plan_.options, node_count()),
-        detail::record_key_for(plan_.options, node_count()),
-        strict && all_have_info};
+    nodes::NodeOptions node_options{
+        .connect_timeout = plan_.options.connect_timeout,
+        .max_backlog = plan_.options.max_backlog,
+        .client_name = plan_.options.client_name,
+        .fence_retention = settings->options.fence_retention,
+        .commands = std::make_shared<nodes::RedisCommands>(settings->options.fence_retention,
+                                                           plan_.options.prefix, node_count(),
+                                                           world_plan_.guesses_new_names),
+        .refuses_unguarded = strict && all_have_info};
+    detail::set_guard(node_options, *settings);
     settings->process = std::string("host, pid ").append(std::to_string(index));
     settings->secrets = std::make_shared<env::Secrets>();
     detail::ServiceState::Nodes nodes;

@@ -401,10 +401,9 @@ class SetJudge {
             if (up) server.started = now - clamped<seconds>(*up);
             left[i] =
                 quarantines.on_handshake(static_cast<int>(i), server, now).quarantined_until - now;
-            if (quarantines.waives_all()) left[i] = Nanos{0};
+            if (quarantines.trusts_holders()) left[i] = Nanos{0};
             asked = std::max(asked, now);
         }
-        asked = std::max(asked, quarantines.head_start_end(asked));
         (void)quarantines.decide_first_start(asked);
         NodeSet young;
         for (const auto& change : quarantines.review(asked)) {
@@ -413,7 +412,7 @@ class SetJudge {
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
             const auto up = facts(i) != nullptr ? facts(i)->uptime_s() : std::nullopt;
             const bool is_new = up && clamped<seconds>(*up) < span && left[i] <= Nanos{0};
-            if (is_new && !quarantines.waives_all()) young.add(static_cast<int>(i));
+            if (is_new && !quarantines.trusts_holders()) young.add(static_cast<int>(i));
         }
         std::vector<Nanos> waits;
         for (std::size_t i = 0; i < nodes_.size(); ++i) {
@@ -444,8 +443,9 @@ class SetJudge {
                 ", because most servers started recently",
             "wait; to grant locks at once, add --restart-guard off for this time only, if no lock "
             "was held before" +
-                (quarantines.follows_restart(asked) ? detail::restart_advice_text(nodes_.size())
-                                                    : ""));
+                (quarantines.follows_restart(asked)
+                     ? detail::restart_advice_text(nodes_.size(), quarantines.mode())
+                     : ""));
     }
 
     /// Says that no server is young only if each of them has reported its age.

@@ -20,7 +20,6 @@
 
 #include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
-#include "lib/service/first_start_notice.h"
 #include "lib/service/handles/service_state.h"
 #include "tools/cli/cluster/server.h"
 #include "tools/cli/common/durations.h"
@@ -339,9 +338,6 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     const bool is_strict = settings->service.restart_guard == RestartGuard::strict;
     if (flags.wait_ready) allow_no_recent_start(settings->service);
     notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
-    // Nobody had locks on the servers of `cluster up` before.
-    if (are_for_trials(settings->nodes))
-        notices->omitted.emplace_back(detail::first_start_notice());
     settings->service.observer = std::move(notices);
     auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
                                         nullptr, !is_strict);

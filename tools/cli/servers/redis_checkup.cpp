@@ -224,11 +224,8 @@ void RedisCheckup::ask_rights() {
 /// Uses the key as the script that dates a promotion does, but writes nothing (rule G10). A server
 /// that refuses one of these commands still checks the key in the others.
 void RedisCheckup::ask_promotion_key() {
-    NodeOptions client;
-    client.safety = SafetyMode::doubting;
-    client.record_key = options_.prefix + std::string(kRecordPrefix);
-    const std::string key =
-        promotion_key(client) + (options_.tag.empty() ? "" : ":" + options_.tag);
+    const std::string key = options_.prefix + std::string(kRecordPrefix) + ":mark" +
+                            (options_.tag.empty() ? "" : ":" + options_.tag);
     ask({Part::promotion}, {"GET", key});
     ask({Part::promotion}, {"SET", key, "", "NX", "XX"});
     ask({Part::promotion}, {"EVAL", "return 1", "1", key});

@@ -65,6 +65,7 @@ std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed
         }
         ranges.push_back({static_cast<std::size_t>(part[0].integer),
                           static_cast<std::size_t>(part[1].integer), *owner});
+        if (part[2].size > 2) ranges.back().owner_id = part[2].elements[2].text;
         for (std::size_t r = 3; r < range.size; ++r) {
             if (const auto replica = member_in(part[r], seed))
                 ranges.back().replicas.push_back(*replica);

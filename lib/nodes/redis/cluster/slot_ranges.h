@@ -24,6 +24,7 @@ struct SlotRange {
     std::size_t first = 0, last = 0;
     HostAndPort owner;
     std::vector<HostAndPort> replicas{};
+    std::string owner_id{};  ///< Its node id. Empty if a proxy leaves that out.
 };
 /// The command CLUSTER SLOTS, as RESP.
 std::string slots_question();

@@ -17,6 +17,11 @@ void KnownServer::on_admitted() {
     if (former_.known()) identity_ = stable_hash(former_.run_id()) | 1;
 }
 
+void KnownServer::on_ready(Instant now) noexcept {
+    on_identified(now);
+    granting_at_ = now;
+}
+
 void KnownServer::on_identified(Instant now) noexcept {
     identified_at_ = now;
     doubted_ = false;
@@ -34,6 +39,7 @@ bool KnownServer::same_process(std::string_view text, Instant now) {
     if (const std::string_view id = run_id_in(text);
         id == info_.run_id || one_line(id) == info_.run_id) {
         on_identified(now);
+        if (info_.replication_id.empty()) granting_at_ = now;  // Nothing else would show it.
         return true;
     }
     outlived_a_process_ = true;
@@ -46,6 +52,8 @@ bool KnownServer::stayed_primary(std::string_view text, Instant now) {
     const std::string_view id = info_field(text, "master_replid");
     if (id == former_.replication_id()) {
         identified_at_ = now;
+        // A former primary may keep its role, and refuse writes for lack of replicas.
+        if (info_field(text, "min_slaves_good_slaves") != "0") granting_at_ = now;
         return true;
     }
     doubted_ = true;

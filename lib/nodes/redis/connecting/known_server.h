@@ -25,6 +25,8 @@ class KnownServer {
     std::uint64_t identity() const noexcept { return identity_; }
     /// When INFO last showed that it is the same process.
     Instant identified_at() const noexcept { return identified_at_; }
+    /// When INFO last showed that the admitted server is a primary that accepts writes.
+    Instant granting_at() const noexcept { return granting_at_; }
     /// Returns true if this is the server that has the node's vote, or had it last.
     bool admitted(std::string_view run_id) const noexcept { return former_.run_id() == run_id; }
     /// There are signs of a proxy, which may keep the connection when the server's process ends.
@@ -41,8 +43,8 @@ class KnownServer {
     void on_handshake_failed();
     /// The server gets the node's vote.
     void on_admitted();
-    /// The connection has become ready, or INFO has shown the same run_id.
-    void on_identified(Instant now) noexcept;
+    /// The connection has become ready.
+    void on_ready(Instant now) noexcept;
     /// The ready connection has ended. Its other end was still there at `last_alive`.
     void on_lost(Instant last_alive) noexcept;
 
@@ -59,10 +61,13 @@ class KnownServer {
     void forget_history() { info_.replication_id.clear(); }
 
   private:
+    void on_identified(Instant now) noexcept;
+
     ServerInfo info_;
     FormerServer former_;
     std::uint64_t identity_ = 0;  ///< Hash of the run_id.
     Instant identified_at_{};
+    Instant granting_at_{};
     bool always_doubts_;
     bool doubted_ = false;
     bool outlived_a_process_ = false;  ///< An open connection has led to another process.

@@ -52,8 +52,6 @@ class PrimaryWatch {
 
     /// Returns true if the last answer is recent, and asking again would take new connections.
     virtual bool has_just_located() const { return false; }
-    /// See ReconnectPacer::refused_until(). Empty if the watch does not connect to the primary.
-    virtual std::optional<Instant> refused_until() const { return std::nullopt; }
     /// There is a sign that a failover has begun.
     virtual void suspect_failover() {}
     /// The primary is asked for a vote.

@@ -11,8 +11,6 @@
 
 #include <quorumlock/time.h>
 
-#include "lib/protocol/quarantine.h"
-
 namespace quorumlock::nodes {
 
 /// A connection that the server has accepted is kept until it has been silent for this long.
@@ -65,7 +63,7 @@ constexpr Nanos pause_before_successor(Nanos outage, std::uint64_t random) {
 
 /// How often a service without a quorum urges its nodes to reconnect.
 constexpr Nanos urging_interval(bool holds_locks) {
-    return holds_locks ? protocol::kHolderReconnects : std::chrono::milliseconds(150);
+    return std::chrono::milliseconds(holds_locks ? 25 : 150);
 }
 
 /// Nodes probe a silent server only every few seconds, which may be too late for a lock. So they

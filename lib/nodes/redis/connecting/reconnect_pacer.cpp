@@ -6,8 +6,6 @@ namespace quorumlock::nodes {
 
 namespace {
 
-/// A first reply that takes this long may have waited for a proxy's next try, a second later.
-constexpr Nanos kHeldByProxy = std::chrono::milliseconds(950);
 /// A reply that takes this long shows overload.
 constexpr Nanos kLateReply = std::chrono::seconds(1);
 constexpr Nanos kMaxFailurePause = std::chrono::seconds(1);
@@ -22,15 +20,12 @@ void ReconnectPacer::on_dialing(Instant now) {
         case State::working:
             outage_began_ = now;
             break;
-        case State::refused:
-            refused_until_ = now;
-            break;
         case State::dialing:
+        case State::refused:
         case State::accepted:
         case State::answered:
             break;
     }
-    dialed_at_ = now;
     waiting_since_ = outage_began_;
     spared_.clear();
     // A port that is forwarded to a server that is still starting may swallow a first connection.
@@ -50,12 +45,7 @@ void ReconnectPacer::on_answered() noexcept {
     has_early_probe_ = false;
 }
 
-void ReconnectPacer::on_first_reply(Instant now) noexcept {
-    if (now - dialed_at_ >= kHeldByProxy) refused_until_ = Instant::min();
-}
-
 void ReconnectPacer::on_closed(bool by_peer) noexcept {
-    refused_until_ = Instant::min();
     if (by_peer) advance(State::refused);
 }
 
@@ -150,8 +140,8 @@ Nanos ReconnectPacer::pause_after_failure(Instant now) const {
         case State::dialing:
         case State::refused:
         case State::accepted:
-            // This has cost the server nothing. Holders must retry at once, to be the first on a
-            // restarted server (rule G5).
+            // This has cost the server nothing. Clients must be back within the probation of a
+            // restarted server (rule G11).
             return Nanos{0};
         case State::answered:
         case State::working:

@@ -40,8 +40,6 @@ class ReconnectPacer {
     void on_dialing(Instant now);
     void on_accepted(Instant now);
     void on_answered() noexcept;
-    /// Redis's first bytes have arrived on a connection.
-    void on_first_reply(Instant now) noexcept;
     /// The connection has ended, or could not be made. `by_peer`: not for a look-up or a time
     /// limit.
     void on_closed(bool by_peer) noexcept;
@@ -52,9 +50,6 @@ class ReconnectPacer {
     /// The server has replied on another connection, so its silence is no sign of a wrong address.
     void mark_server_known() noexcept { is_server_known_ = true; }
     bool is_server_known() const noexcept { return is_server_known_; }
-    /// Connects were refused until then, and none has been held back or closed since. So no proxy
-    /// accepts them while the server is down (rule G5). Otherwise Instant::min().
-    Instant refused_until() const noexcept { return refused_until_; }
 
     // ---- a silent connection ----
 
@@ -136,8 +131,6 @@ class ReconnectPacer {
     State state_ = State::fresh;
     bool is_server_known_ = false;
     Instant outage_began_{};
-    Instant dialed_at_{};
-    Instant refused_until_ = Instant::min();
 
     // Silence.
     Instant silent_since_{};

@@ -22,13 +22,11 @@ namespace quorumlock::nodes {
 
 using resp::Type;
 using std::chrono::milliseconds;
-using std::chrono::seconds;
 
 namespace {
 
 /// How long the other addresses of a name may take to reply, besides four round trips.
 constexpr Nanos kOthersMayTake = milliseconds(100);
-constexpr Nanos kLoadedJustNow = milliseconds(500);
 
 std::string being_replaced(const NodeUri& uri) {
     if (!uri.by_sentinel()) return "another endpoint claims to be the primary";
@@ -71,10 +69,16 @@ void RedisConnector::expect_first_answer() {
 }
 
 void RedisConnector::add_progress(Cause& copy) const {
+    if (admission_.is_on_probation()) {
+        copy = {CauseClass::busy,
+                "is new or has lost its data, and waits 2 s for clients that have used it before"};
+        return;
+    }
     // It is about to vote, so a new service's first call waits for it (rule A12).
     const bool is_asked = phase_ == Phase::admitting && admission_.is_asking(env_.event_now());
     if (is_asked && copy.kind == CauseClass::unreachable)
-        copy = {CauseClass::busy, "has answered, and is being asked whether it was just promoted"};
+        copy = {CauseClass::busy,
+                "has answered, and is being asked whether it may have lost locks"};
     if (phase_ == Phase::locating ? watch_->has_mute_server() : session_.is_mute())
         explain_first_wait(copy, uri_.scheme_suffix, options_.connect_timeout);
 }
@@ -98,6 +102,7 @@ void RedisConnector::reconnect(Cause why, Instant last_alive, bool at_once) {
 void RedisConnector::skip_back_off(Urgency urgency) {
     if (phase_ == Phase::locating || phase_ == Phase::confirming)
         return watch_->probe_if_silent(urgency);
+    if (awaits_probation()) return;
     if (phase_ == Phase::loading && alarm_.armed()) env_.arm(alarm_, env_.event_now());
     if (phase_ != Phase::waiting) {
         if (watch_ && urgency.lock_expires) watch_->probe_if_silent(urgency);
@@ -124,6 +129,12 @@ void RedisConnector::start_over() {
     wait_for_next_attempt(/*at_once=*/true);
 }
 
+void RedisConnector::skip_probation() {
+    if (!admission_.is_on_probation()) return;
+    admission_.skip_probation();
+    if (awaits_probation()) env_.arm(alarm_, env_.event_now());
+}
+
 void RedisConnector::set_named(bool named) {
     const bool resumes = !std::exchange(named_, named) && named;
     if (resumes && phase_ == Phase::waiting) start_attempt();
@@ -133,6 +144,7 @@ void RedisConnector::close() {
     name_.stop();
     successor_.stop();
     phase_ = Phase::closed;
+    admission_.end_attempt();
     others_.reset();
     if (watch_) watch_->stop();
     env_.disarm(alarm_);
@@ -144,6 +156,7 @@ void RedisConnector::close() {
 
 void RedisConnector::start_attempt() {
     env_.disarm(alarm_);
+    admission_.end_attempt();
     if (!named_) {  // A stranger may get the address of a former member (N15).
         cause_ = {CauseClass::unreachable, "is no longer a primary of the cluster"};
         blames_provider_ = false;
@@ -206,9 +219,9 @@ void RedisConnector::greet() {
     phase_ = Phase::handshaking;
     greeted_at_ = env_.event_now();
     fresh_until_ = greeted_at_ + options_.connect_timeout;
-    admission_.begin();
-    session_.greet(
-        handshake_.begin(uri_, session_.password(), options_.client_name, admission_.record_key()));
+    admission_.begin(greeted_at_);
+    session_.greet(handshake_.begin(uri_, session_.password(), options_.client_name,
+                                    admission_.record_key(), admission_.mark().key()));
 }
 
 void RedisConnector::on_handshake_reply(const resp::Value& reply) {
@@ -225,14 +238,13 @@ void RedisConnector::on_handshake_reply(const resp::Value& reply) {
     if (progress == RedisHandshake::Progress::failed) {
         if (server().in_cluster && uri_.automatic) return on_cluster();
         known_.on_handshake_failed();
-        if (handshake_.cause().kind == CauseClass::busy) loading_at_ = env_.event_now();
         if (reply.type == Type::error && is_unavailable(reply.text))
             return await_loading(handshake_.cause());
         return address_failed(handshake_.cause());
     }
     // The server's clock and age are only as exact as its reply was prompt.
     if (is_handshake_stale()) return greet();
-    perform(admission_.on_handshake());
+    perform(admission_.on_handshake(env_.event_now()));
 }
 
 void RedisConnector::perform(ServerAdmission::Next next) {
@@ -247,6 +259,11 @@ void RedisConnector::perform(ServerAdmission::Next next) {
         case confirm:
             phase_ = Phase::handshaking;
             return confirm_primary();
+        case wait:
+            phase_ = Phase::admitting;
+            session_.end_wait();
+            env_.arm(alarm_, next.until);
+            return events_.on_probation();
         case admit:
             return offer_candidate();
         case fail:
@@ -289,24 +306,17 @@ void RedisConnector::on_others_known() {
     }
     if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();
-    perform(admission_.on_confirmed(env_.event_now()));
+    perform(admission_.on_confirmed(env_.event_now(), events_.inherited()));
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.
 void RedisConnector::offer_candidate() {
     if (is_handshake_stale()) return greet();
-    Candidate candidate = admission_.candidate(env_.event_now());
-    // The server has only just become reachable: it was too busy for the previous attempt, or was
-    // in its first second when this one began.
-    candidate.identity.was_loading = loading_at_ >= greeted_at_ - kLoadedJustNow ||
-                                     candidate.identity.started >= greeted_at_ - seconds(1);
-    const std::optional<Instant> watched = watch_ ? watch_->refused_until() : std::nullopt;
-    candidate.identity.proxy_may_delay =
-        watched.value_or(pacer().refused_until()) <= known_.identified_at();
-    Verdict verdict = events_.on_candidate(candidate);
+    Verdict verdict = events_.on_candidate(admission_.candidate(env_.event_now()));
     if (closed()) return;
     if (verdict.refused.kind != CauseClass::none) return address_failed(std::move(verdict.refused));
     known_.on_admitted();
+    admission_.on_admitted(env_.event_now());
     settle(verdict.kill_former);
 }
 
@@ -329,7 +339,7 @@ void RedisConnector::on_kill_reply(const resp::Value& reply) {
 
 void RedisConnector::become_ready(Former former) {
     phase_ = Phase::ready;
-    known_.on_identified(env_.event_now());
+    known_.on_ready(env_.event_now());
     session_.end_wait();
     former_connection_.forget();
     pacer().on_ready();
@@ -345,10 +355,7 @@ void RedisConnector::become_ready(Former former) {
 /// Callers get their error now. But a new connection would queue up behind this one, and double the
 /// server's work, so the attempt goes on (N23).
 void RedisConnector::on_overdue(const Cause& cause) {
-    if (others_) return;  // They have a limit of their own.
-    // A server that loads its data seldom replies. It may finish at any time until the next report,
-    // and a holder that has waited for that moment keeps its lock (G7).
-    if (phase_ >= Phase::handshaking) loading_at_ = env_.event_now() + options_.connect_timeout;
+    if (others_) return;                        // They have a limit of their own.
     if (!named_) return address_failed(cause);  // It gets no probes (N15).
     if (phase_ != Phase::confirming) {
         if (!confirm_silent_primary() && uri_.by_sentinel()) unconfirmed_ = true;
@@ -373,7 +380,6 @@ void RedisConnector::await_loading(const Cause& cause) {
 
 void RedisConnector::on_loading_reply(const resp::Value& reply) {
     if (alarm_.armed()) return address_failed(bad_reply());  // Nothing was asked.
-    loading_at_ = env_.event_now();
     if (skipped_replies_ > 0) {
         if (--skipped_replies_ == 0) plan_loading_ping();
     } else if (reply.type == Type::error && is_unavailable(reply.text)) {
@@ -478,6 +484,7 @@ void RedisConnector::note_failure(Cause cause) {
 }
 
 void RedisConnector::report_failure() {
+    admission_.end_attempt();
     add_likely_causes(attempt_cause_, options_.connect_timeout);
     cause_ = attempt_cause_;
     blames_provider_ = false;
@@ -505,6 +512,7 @@ void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);
     if (phase_ == Phase::loading) return on_loading_reply(reply);
+    if (awaits_probation()) return address_failed(bad_reply());  // Nothing was asked.
     if (phase_ == Phase::admitting) return perform(admission_.on_reply(reply, env_.event_now()));
     on_handshake_reply(reply);
 }
@@ -512,6 +520,10 @@ void RedisConnector::on_reply(const resp::Value& reply) {
 void RedisConnector::on_alarm() {
     if (phase_ == Phase::waiting) return start_attempt();
     if (phase_ == Phase::loading) session_.greet(resp::command({"PING"}));
+    if (phase_ != Phase::admitting) return;
+    // The probation is over, and the mark shows whether a former client has come meanwhile.
+    session_.begin_wait();
+    greet();
 }
 
 // ---- about the ready connection ----

@@ -1,11 +1,11 @@
 // Goes from no connection to one that is ready for lock commands, and tries again until it has one.
-// Rules N1, N6, N23, G1, G2 and G9. An attempt has these steps:
+// Rules N1, N6, N23, G1, G2, G9 and G11. An attempt has these steps:
 //
 //  1. Find the address: ask the Sentinels or the endpoints, look up the name.
 //  2. Connect, and read the server's identity in the handshake. If it lacks a replica, ask
 //     them again.
 //  3. Check that the name's other addresses lead to the same server.
-//  4. Find out whether and when the server was promoted. ServerAdmission has these questions.
+//  4. Find out whether the server may have lost locks. ServerAdmission has these questions.
 //  5. Ask the owner whether the server may vote.
 //  6. Kill the former connection.
 //
@@ -51,6 +51,10 @@ class ConnectorEvents {
   public:
     /// See NodeEvents::on_connecting().
     virtual std::optional<Cause> on_connecting() = 0;
+    /// See ServerAdmission::on_confirmed().
+    virtual std::optional<Instant> inherited() const { return std::nullopt; }
+    /// The server must wait before it is a candidate.
+    virtual void on_probation() {}
     virtual Verdict on_candidate(const Candidate& candidate) = 0;
     /// The connection takes commands until reconnect() or close() is called.
     virtual void on_ready(Former former) = 0;
@@ -86,6 +90,8 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     bool confirm_silent_primary() { return !watch_ || watch_->confirm_silent_primary(); }
     /// The password has changed: begins a new attempt, unless the connection is ready.
     void start_over();
+    /// See Node::skip_probation().
+    void skip_probation();
     /// No event follows.
     void close();
 
@@ -125,6 +131,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     /// no new one is made. Rule N15.
     void set_named(bool named);
     ServerAdmission& admission() noexcept { return admission_; }
+    const ServerAdmission& admission() const noexcept { return admission_; }
     /// Takes INFO replication. Returns true if a replica has left, and so may have been promoted.
     bool lost_a_replica(std::string_view info);
     /// The server is asked for a vote.
@@ -152,7 +159,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
         handshaking,  ///< steps 2 and 3
         loading,      ///< step 2: the server is unavailable, and is pinged until that ends
         confirming,   ///< step 2: the Sentinels or the endpoints again
-        admitting,    ///< steps 2 and 4: a question of ServerAdmission is open
+        admitting,    ///< steps 2 and 4: ServerAdmission awaits a reply, or with `alarm_` a time
         settling,     ///< step 6: CLIENT KILL
         ready,
         closed,
@@ -169,6 +176,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     void confirm_primary();
     void ask_other_addresses();
     void on_others_known();
+    bool awaits_probation() const noexcept { return phase_ == Phase::admitting && alarm_.armed(); }
     void offer_candidate();
     void settle(bool kill_former);
     void on_kill_reply(const resp::Value& reply);
@@ -218,7 +226,6 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     env::Timer* cluster_met_ = nullptr;
     std::optional<Instant> failover_since_;
     RedisHandshake handshake_;
-    Instant loading_at_ = Instant::min();  ///< When the server was last too busy for a handshake.
     Instant greeted_at_{};
     Instant fresh_until_{};            ///< The end of that handshake's time limit.
     std::size_t skipped_replies_ = 0;  ///< Still due for a handshake that has failed.

@@ -132,7 +132,8 @@ bool append_auth(std::string& to, const NodeUri& uri, std::string_view password)
 }
 
 std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
-                                  const std::string& client_name, std::string_view record_key) {
+                                  const std::string& client_name, std::string_view record_key,
+                                  std::string_view mark_key) {
     in_cluster_ = uri.in_cluster;
     tls_ = uri.tls.has_value();
     parts_.clear();
@@ -162,6 +163,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
     }
     if (cluster_ != nullptr && cluster_->known()) say(Part::slots, {"CLUSTER", "SLOTS"});
     if (!record_key.empty()) say(Part::record, {"GET", record_key});
+    if (!mark_key.empty()) say(Part::mark, {"GET", mark_key});
     return out;
 }
 
@@ -171,10 +173,9 @@ RedisHandshake::Progress RedisHandshake::on_reply(const resp::Value& reply) {
         return Progress::failed;
     }
     const Part part = parts_[next_++];
-    if (part == Part::record) {  // The last part. A server can vote without a record.
-        const bool read = reply.type == resp::Type::string || reply.type == resp::Type::nil;
-        if (read && !server_.run_id.empty()) server_.record = std::string(reply.text);
-        return Progress::done;
+    if (part >= Part::record) {
+        take_key(part, reply);
+        return next_ == parts_.size() ? Progress::done : Progress::more;
     }
     const bool good = part == Part::slots               ? take_slots(reply)
                       : reply.type == resp::Type::error ? take_error(part, reply.text)
@@ -183,12 +184,24 @@ RedisHandshake::Progress RedisHandshake::on_reply(const resp::Value& reply) {
     return next_ == parts_.size() ? Progress::done : Progress::more;
 }
 
+/// A server can vote without a record. ServerAdmission judges an error for the mark.
+void RedisHandshake::take_key(Part part, const resp::Value& reply) {
+    const bool read = reply.type == resp::Type::string || reply.type == resp::Type::nil;
+    if (part == Part::record) {
+        if (read && !server_.run_id.empty()) server_.record = std::string(reply.text);
+    } else if (read) {
+        server_.mark = reply.text;
+    } else {
+        server_.mark_error = reply.text.empty() ? "ERR not a string" : reply.text;
+    }
+}
+
 /// Without its arguments, which may be secret.
 std::string RedisHandshake::command_of(Part part) {
-    constexpr const char* kCommands[] = {"AUTH",          "SELECT", "CLIENT SETNAME", "CLIENT ID",
-                                         "INFO",          "INFO",   "INFO",           "SCRIPT LOAD",
-                                         "CLUSTER SLOTS", "GET"};
-    static_assert(std::size(kCommands) == static_cast<std::size_t>(Part::record) + 1);
+    constexpr const char* kCommands[] = {
+        "AUTH", "SELECT",      "CLIENT SETNAME", "CLIENT ID", "INFO", "INFO",
+        "INFO", "SCRIPT LOAD", "CLUSTER SLOTS",  "GET",       "GET"};
+    static_assert(std::size(kCommands) == static_cast<std::size_t>(Part::mark) + 1);
     return kCommands[static_cast<std::size_t>(part)];
 }
 
@@ -223,7 +236,8 @@ bool RedisHandshake::take_error(Part part, std::string_view text) {
 }
 
 bool RedisHandshake::take(Part part, const resp::Value& reply) {
-    if (part == Part::info_memory) {  // It serves only a warning, so any reply will do.
+    if (part == Part::info_memory) {  // A server may hide these, so any reply will do.
+        server_.has_maxmemory = info_number(reply.text, "maxmemory", 0) > 0;
         server_.eviction_policy = one_line(info_field(reply.text, "maxmemory_policy"));
         return true;
     }
@@ -277,6 +291,7 @@ bool RedisHandshake::take_replication(std::string_view info) {
     server_.role = one_line(info_field(info, "role"));
     if (server_.role.empty()) server_.may_be_pooled = true;
     server_.replication_id = one_line(info_field(info, "master_replid"));
+    server_.former_replication_id = one_line(info_field(info, "master_replid2"));
     server_.was_replica = server_.has_history = was_replica(info);
     const std::int64_t history_end = info_number(info, "second_repl_offset", 0);
     if (history_end > 0) {
@@ -324,7 +339,6 @@ ServerIdentity FormerServer::compare(const ServerInfo& server, std::optional<Ins
     ServerIdentity identity{.run_id = server.run_id};
     identity.hidden = hidden_fields(server);
     identity.eviction_policy = server.eviction_policy;
-    identity.promoted_at = server.doubted_since;
     if (server.uptime_s >= 0) {
         identity.started = now - clamped<std::chrono::seconds>(server.uptime_s);
     }
@@ -354,7 +368,6 @@ void FormerServer::admit(const ServerInfo& server) {
     if (was_replica_here(server)) replica_run_id_.clear();
     if (!server.run_id.empty()) run_id_ = server.run_id;
     if (!server.replication_id.empty()) replication_id_ = server.replication_id;
-    doubted_since_ = server.doubted_since;
 }
 
 }  // namespace quorumlock::nodes

@@ -69,7 +69,8 @@ struct ServerInfo {
     std::string run_id;          ///< Likewise.
     std::int64_t client_id = 0;  ///< Of this connection. 0: not known, so it cannot be killed.
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
-    bool in_cluster = false;     ///< See is_cluster_member().
+    std::string former_replication_id;  ///< Its master_replid2: that of its former primary.
+    bool in_cluster = false;            ///< See is_cluster_member().
     bool has_known_owners = false;  ///< Its slot map has no owner that the node's last map lacks.
     bool shows_promotions = false;  ///< It reports master_replid and master_replid2.
     bool has_history = false;       ///< See was_replica().
@@ -77,23 +78,30 @@ struct ServerInfo {
     /// Where the backlog begins, relative to the end of that history. Negative also without one.
     std::int64_t backlog_start = -1;
     std::optional<Instant> promotion_seen{};   ///< When a client first saw it promoted. Rule F11.
-    std::optional<Instant> doubted_since{};    ///< Likewise, but only where rule G10 applies.
     std::int64_t replicas = 0;                 ///< How many are connected to it.
     std::optional<std::int64_t> departures{};  ///< See replica_departures().
-    std::int64_t uptime_s = -1;           ///< In whole seconds, may be one too many. -1: not known.
-    std::int64_t wall_us = 0;             ///< Its wall clock. 0: not known.
-    std::string eviction_policy;          ///< Empty: not known.
+    std::int64_t uptime_s = -1;   ///< In whole seconds, may be one too many. -1: not known.
+    std::int64_t wall_us = 0;     ///< Its wall clock. 0: not known.
+    std::string eviction_policy;  ///< Empty: not known.
+    bool has_maxmemory = false;
     bool loads_scripts = true;            ///< False: SCRIPT LOAD is refused, so scripts go by EVAL.
     bool before_6_2 = false;              ///< See is_before_6_2().
     bool deletes_if_equal = false;        ///< By its version, it has DELEX or DELIFEQ.
     bool may_be_pooled = false;           ///< A proxy may share its connection to the server.
     bool pins_database = false;           ///< So each command selects the database in a script.
     std::optional<std::string> record{};  ///< The restart record. Null: it cannot be read.
+    std::string mark;                     ///< The text of its mark. Empty: it has none.
+    std::string mark_error;               ///< The reply if the mark could not be read.
     std::string note;                     ///< A problem that does not keep the server from voting.
 };
 
 /// Names the first missing INFO field of those that show a restart or a promotion. Rule G6.
 std::string_view hidden_fields(const ServerInfo& server) noexcept;
+
+/// Its policy lets it evict a lock when its memory is full.
+inline bool may_evict(const ServerInfo& server) noexcept {
+    return !server.eviction_policy.empty() && server.eviction_policy != "noeviction";
+}
 
 /// Appends the AUTH command. Without a password, it appends nothing and returns false.
 bool append_auth(std::string& to, const NodeUri& uri, std::string_view password);
@@ -104,7 +112,7 @@ class RedisHandshake {
 
     /// Starts again, and returns the bytes to send. Without a password there is no AUTH.
     std::string begin(const NodeUri& uri, std::string_view password, const std::string& client_name,
-                      std::string_view record_key = {});
+                      std::string_view record_key = {}, std::string_view mark_key = {});
     /// From now on, the server must be a member of this cluster. `ids` must outlive the handshake.
     void expect_cluster(const ClusterIds& ids) noexcept { cluster_ = &ids; }
     /// Call it for each reply, in order. After `failed`, cause() is the reason, in one line without
@@ -129,9 +137,11 @@ class RedisHandshake {
         load_script,
         slots,
         record,
+        mark,
     };
 
     static std::string command_of(Part part);
+    void take_key(Part part, const resp::Value& reply);
     bool take(Part part, const resp::Value& reply);
     bool take_error(Part part, std::string_view text);
     bool take_slots(const resp::Value& reply);
@@ -179,8 +189,6 @@ class FormerServer {
     /// Changes with a promotion, and when a server gets its first replica.
     const std::string& replication_id() const noexcept { return replication_id_; }
     void set_replication_id(std::string_view id) { replication_id_.assign(id); }
-    /// See ServerInfo::doubted_since.
-    std::optional<Instant> doubted_since() const noexcept { return doubted_since_; }
 
   private:
     bool was_replica_here(const ServerInfo& server) const noexcept {
@@ -189,7 +197,6 @@ class FormerServer {
 
     std::string run_id_, replication_id_;
     Instant until_{};
-    std::optional<Instant> doubted_since_;
     std::string replica_run_id_;
 };
 

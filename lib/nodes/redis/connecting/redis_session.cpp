@@ -211,7 +211,6 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
     const std::uint64_t number = number_;
     const bool first = heard_++ == heard_before_;
     if (first) heard_from_ = uri_.place();
-    if (first) pacer_.on_first_reply(env_.event_now());
     if (wait_timer_.armed()) {
         end_silence();
         pacer_.on_answered();

@@ -50,6 +50,7 @@ class AutoNode final : public Node {
     void set_quarantine(std::string_view id, Instant end) override {
         node_->set_quarantine(id, end);
     }
+    void skip_probation() override { node_->skip_probation(); }
     void update_record(std::span<const RecordEntry> all) override { node_->update_record(all); }
     void reconnect() override { node_->reconnect(); }
     void reconnect_before_expiry() override { node_->reconnect_before_expiry(); }

@@ -29,10 +29,6 @@ class EndpointWatch final : public PrimaryWatch {
     bool may_be_outdated(std::int64_t replicas) const override {
         return trusted_.empty() || replicas < replicas_;
     }
-    std::optional<Instant> refused_until() const override {
-        return last_primary_ != nullptr ? last_primary_->session.pacer().refused_until()
-                                        : Instant::min();
-    }
     /// The last locate() found no primary, but a server whose FAILOVER has not finished.
     bool met_unfinished_failover() const noexcept { return met_unfinished_failover_; }
 

@@ -48,7 +48,11 @@ struct History {
 
 /// Is this still the process that the handshake has identified? Rule G9.
 struct Identify {
-    static void encode(Wire& wire) { wire.command("INFO", "server"); }
+    bool with_evictions = false;  ///< Redis 6.2 takes one section, or all.
+    void encode(Wire& wire) const {
+        if (with_evictions) return wire.command("INFO");
+        wire.command("INFO", "server");
+    }
 };
 
 /// Identify or History in a script. A plain INFO costs Envoy as much as 30 other commands. Rule G9.
@@ -65,6 +69,12 @@ struct ScriptedInfo {
 /// Updates the restart record. Rules G3 and G4.
 struct UpdateRecord {
     std::string_view command;  ///< See record_text.h. Valid until it is encoded.
+    void encode(Wire& wire) const { wire.encoded(command); }
+};
+
+/// Reads the server's mark, and writes what the node knows. Rules G10 to G12.
+struct ExchangeMark {
+    std::string_view command;  ///< See kept_mark.h. Valid until it is encoded.
     void encode(Wire& wire) const { wire.encoded(command); }
 };
 

@@ -21,10 +21,11 @@ concept ForStep = requires {
     T::kStep;
 };
 
-using Any = std::variant<Ping, LogIn, Asking, History, Identify, ScriptedInfo, UpdateRecord,
-                         FindDeletion, Caching, Tracking, SetAcquire, ScriptAcquire, PlainAcquire,
-                         Raise, RestoreCounter, Extend, Repair, Swap, Downgrade, Release,
-                         DeleteIfEqual, Inspect, ReadMark, WriteMark, ReadNote, WriteNote, Announce,
-                         TrackBell, PeekAtLine, MoveInLine, SurveySlots, WatchSlots, Slots>;
+using Any =
+    std::variant<Ping, LogIn, Asking, History, Identify, ScriptedInfo, UpdateRecord, ExchangeMark,
+                 FindDeletion, Caching, Tracking, SetAcquire, ScriptAcquire, PlainAcquire, Raise,
+                 RestoreCounter, Extend, Repair, Swap, Downgrade, Release, DeleteIfEqual, Inspect,
+                 ReadMark, WriteMark, ReadNote, WriteNote, Announce, TrackBell, PeekAtLine,
+                 MoveInLine, SurveySlots, WatchSlots, Slots>;
 
 }  // namespace quorumlock::nodes::requests

@@ -7,6 +7,7 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/error_parts.h"
 #include "lib/protocol/fate_at_close.h"
 #include "lib/service/errors.h"
 #include "lib/service/loop/hold_reports.h"
@@ -188,7 +189,8 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
     if (lease.hold() != Hold::held) {
         if (lease.hold() == Hold::lost) context_.on_loss_told();
         operation.lease = nullptr;
-        operations_.fail(operation, not_held_error(lease.hold(), has_expired));
+        operations_.fail(operation, noting_evictions(not_held_error(lease.hold(), has_expired),
+                                                     lease.met_evictions.load()));
         return;
     }
     if (is_extending(lease)) {
@@ -246,7 +248,7 @@ void HeldLocks::on_extended(Extension& extension) {
 void HeldLocks::downgrade(Lease& lease) {
     if (lease.token().shared()) return end_turn(lease, {});
     rounds_.take(downgrades_, lease, *this)
-        .start(rounds_.time_limit(lease.ttl), limit_of(*lease.operation, lease).end);
+        .start(rounds_.time_limit(lease.ttl), limit_of(*lease.operation, lease));
 }
 
 /// After a partial swap, neither token is sure to have a majority. The lock is then lost, and both
@@ -294,8 +296,7 @@ void HeldLocks::end_call(Lease& lease, Result<void> result) {
                            lease.hold() == Hold::none ? nullptr : &lease);
 }
 
-protocol::RetryLimit HeldLocks::limit_of(const OperationState& operation,
-                                         const Lease& lease) const {
+Instant HeldLocks::limit_of(const OperationState& operation, const Lease& lease) const {
     protocol::Call call{protocol::CallKind::extension, operation.started, lease.ttl};
     if (operation.verb == Verb::downgrade) call.kind = protocol::CallKind::downgrade;
     if (lease.hold() != Hold::none) call.validity_end = lease.validity_end();
@@ -419,6 +420,9 @@ void HeldLocks::on_taken_over(Lease& lease) {
 
 /// From now on held() is false, and the token of lost() is stopped (rules E4, L1, L2).
 void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
+    if (end == Hold::lost && lease.hold() == Hold::held && !by_downgrade &&
+        env_.event_now() < lease.validity_end())
+        lease.met_evictions.store(context_.has_evicting_server());
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     const bool watched = context_.front().is_watched(lease);
@@ -432,8 +436,9 @@ void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
     // An alert from the metrics sends its reader to the log, even if the program has stopped its
     // work.
     if (!is_loss || (watched && observations_ == nullptr)) return;
-    context_.warn_about_lock(lease.resource(), loss_text(lease, env_.event_now(), by_downgrade),
-                             kind);
+    std::string text(loss_text(lease, env_.event_now(), by_downgrade));
+    if (lease.met_evictions.load()) text += kEvictionRemark;
+    context_.warn_about_lock(lease.resource(), text, kind);
 }
 
 void HeldLocks::lose_expired(const Closing& how, Instant called_at) {

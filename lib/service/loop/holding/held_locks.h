@@ -80,7 +80,7 @@ class HeldLocks final : private LeaseEvents,
     void on_downgrade_decided(Downgrade& round, Downgrade::Outcome outcome) override;
     void end_turn(Lease& lease, Result<void> result);
     void end_call(Lease& lease, Result<void> result);
-    protocol::RetryLimit limit_of(const OperationState& operation, const Lease& lease) const;
+    Instant limit_of(const OperationState& operation, const Lease& lease) const;
     void fail_extensions(Lease& lease);
     Lease* find_own(const Lease& bare) const;
     void on_taken_over(Lease& lease) override;

@@ -98,7 +98,7 @@ void Releaser::start_by_token(OperationState& operation) {
 
 Release& Releaser::round_for(const OperationState& operation, Lease& lease) {
     Release& round = rounds_.release(lease, *this);
-    const Release::Call call{operation.ends_block, limit_of(operation, lease).end};
+    const Release::Call call{operation.ends_block, limit_of(operation, lease)};
     if (operation.failed) {
         round.repeat(call, operation.failed->release);
     } else {
@@ -107,9 +107,8 @@ Release& Releaser::round_for(const OperationState& operation, Lease& lease) {
     return round;
 }
 
-protocol::RetryLimit Releaser::limit_of(const OperationState& operation, const Lease& lease) const {
+Instant Releaser::limit_of(const OperationState& operation, const Lease& lease) const {
     protocol::Call call{protocol::CallKind::release, operation.started, lease.ttl};
-    if (lease.kept_until != Instant{}) call.kind = protocol::CallKind::delayed_release;
     if (lease.hold() != Hold::none)
         call.validity_end = was_valid(operation, lease) ? lease.validity_end() : operation.started;
     return context_.call_limits().of(call);
@@ -155,8 +154,7 @@ void Releaser::retry_or_fail(OperationState& operation, Release& release) {
         rounds_.background().prepare_for_exit();
     detach_lease(lease, operation);
     // The work of a block is done, so its end does not wait for a reconnect (rule R13).
-    const protocol::RetryLimit limit =
-        operation.ends_block ? protocol::RetryLimit{operation.started} : limit_of(operation, lease);
+    const Instant limit = operation.ends_block ? operation.started : limit_of(operation, lease);
     retries_.retry_or_fail(operation, std::move(error), limit, has_handle ? &lease : nullptr);
 }
 

@@ -31,7 +31,7 @@ class Releaser final : private Release::Events {
   private:
     void start_delayed(OperationState& operation, Lease& lease);
     Release& round_for(const OperationState& operation, Lease& lease);
-    protocol::RetryLimit limit_of(const OperationState& operation, const Lease& lease) const;
+    Instant limit_of(const OperationState& operation, const Lease& lease) const;
     void on_released(Release& release) override;
     void succeed(OperationState& operation, const Release& release);
     void retry_or_fail(OperationState& operation, Release& release);

@@ -14,6 +14,9 @@ namespace {
 constexpr Nanos kFirstRestorePause = std::chrono::milliseconds(25);
 constexpr Nanos kMaxRestorePause = std::chrono::seconds(2);
 
+/// A break or another holder would have raised it.
+bool has_own_counter(const Lease& lease) { return lease.fence() != 0 && !lease.token().shared(); }
+
 }  // namespace
 
 Restorer::Restorer(Context& context, Leases& leases, Rounds& rounds)
@@ -39,6 +42,7 @@ void Restorer::check_owner(Lease& lease, int node) {
 void Restorer::restore_all(int node) {
     lane(node).waiting.clear();
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
+        lease->keys.set_awaits_restore(true);
         restore(*lease, NodeSet::only(node));
     }
 }
@@ -86,7 +90,7 @@ void Restorer::send_due() {
 void Restorer::send(Job job) {
     Lease& lease = *job.lease;
     nodes::Node& node = context_.node(job.node);
-    job.quarantined = !node.ready() && !context_.servers().quarantines().waives_all();
+    job.quarantined = !node.ready() && !is_alone();
     if (job.step == nodes::Step::repair)
         job.repair = lease.keys.begin_repair(job.node, job.quarantined);
     const Nanos left = lease.expiry() - env_.event_now();
@@ -124,29 +128,29 @@ void Restorer::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     }
 }
 
+bool Restorer::is_alone() const { return context_.servers().quarantines().trusts_holders(); }
+
 void Restorer::on_extended(Job job, const nodes::Answer& answer) {
+    Lease& lease = *job.lease;
     const NodeVote vote = answer.vote;
     if (vote == NodeVote::granted) {
         on_present(job);
-        const bool unproven = job.lease->keys.unproven(job.node);
-        if (unproven && context_.servers().quarantines().waives_all()) restore_counter(job);
-        return;
+        if (!is_alone()) return;
+        if (!lease.keys.unproven(job.node)) return accept(job);
+        if (!may_restore_alone(lease)) return events_->on_taken_over(lease);
+        return has_own_counter(lease) ? restore_counter(job) : accept(job);
     }
     if ((vote == NodeVote::refused || vote == NodeVote::absent) && context_.node_count() == 1) {
-        return events_->on_taken_over(*job.lease);
+        return events_->on_taken_over(lease);
     }
     if (vote == NodeVote::refused && job.ends_at_refusal) return;
-    // Rule G1: a quarantined server answers `failed` where it lacks the key.
-    const bool lost = answer.cause != nullptr && answer.cause->kind == CauseClass::quarantined;
-    if (vote != NodeVote::absent && !lost) return try_later(job);
-    const bool alone = context_.servers().quarantines().waives_all();
-    if (alone && !can_prove_alone(*job.lease)) {
-        return events_->on_taken_over(*job.lease);
-    }
-    if (job.lease->keys.repairing().has(job.node)) return try_later(job);
+    if (vote != NodeVote::absent && !lacks_key_in_quarantine(answer)) return try_later(job);
+    if (is_alone() && !may_restore_alone(lease)) return events_->on_taken_over(lease);
+    if (lease.keys.repairing().has(job.node)) return try_later(job);
     job.step = nodes::Step::repair;
     send(job);
-    if (alone) restore_counter(job);  // In the same write, so that no extension comes between them.
+    // In the same write, so that no extension comes between them.
+    if (is_alone() && has_own_counter(lease)) restore_counter(job);
 }
 
 void Restorer::on_repaired(Job job, NodeVote vote) {
@@ -154,6 +158,7 @@ void Restorer::on_repaired(Job job, NodeVote vote) {
     if (lease.keys.end_repair(job.node, job.repair, vote)) lease.add_holder(job.node);
     if (vote != NodeVote::granted) return try_later(job);
     on_present(job);
+    if (is_alone() && !has_own_counter(lease)) accept(job);
 }
 
 void Restorer::on_present(const Job& job) {
@@ -167,20 +172,24 @@ void Restorer::restore_counter(Job job) {
     send(job);
 }
 
-/// Can the holder prove, on the only server, that nobody has had the lock since the restart? A
-/// restart loses both the key and the counter, while a break or another holder leaves a counter
-/// (rule G7). So the proof needs a counter that this holder alone keeps alive. It must also come
-/// early: later, a client without fencing tokens may have come and gone.
-bool Restorer::can_prove_alone(const Lease& lease) const {
-    const bool keeps_counter = lease.fence() != 0 && !lease.token().shared() &&
-                               lease.counter_end != Instant::max() &&
-                               env_.event_now() < lease.counter_end;
-    return keeps_counter && context_.servers().quarantines().met_at_its_start();
+/// Can the holder be sure that nobody has had the lock since the only server lost it (rule G7)?
+bool Restorer::may_restore_alone(const Lease& lease) const {
+    using enum nodes::ServerLoss::Grants;
+    const auto grants = context_.servers().quarantines().grants_since_loss(env_.event_now());
+    if (!lease.keys.awaits_restore() || grants == some) return false;
+    // Where clients cannot warn each other, only a counter that this holder keeps alive shows that.
+    return grants == none || (has_own_counter(lease) && lease.counter_end != Instant::max() &&
+                              env_.event_now() < lease.counter_end);
+}
+
+void Restorer::accept(const Job& job) {
+    job.lease->keys.accept(job.node);
+    job.lease->keys.set_awaits_restore(false);
 }
 
 void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
     Lease& lease = *job.lease;
-    if (vote == NodeVote::granted) return lease.keys.accept(job.node);
+    if (vote == NodeVote::granted) return accept(job);
     if (!lease.keys.awaits_round()) return;  // The REPAIR has failed, and is tried again.
     if (vote == NodeVote::failed || vote == NodeVote::unknown) return try_later(job);
     events_->on_taken_over(lease);
@@ -188,10 +197,9 @@ void Restorer::on_counter_restored(const Job& job, NodeVote vote) {
 
 void Restorer::try_later(Job job) {
     job.step = nodes::Step::extend;
-    // Without a quarantine, other clients may come as soon as the server accepts writes.
-    const bool urgent = context_.servers().quarantines().waives_all();
+    // The lock has no other vote, so it must not wait long for this one.
     job.pause = std::clamp(2 * job.pause, kFirstRestorePause,
-                           urgent ? kFirstRestorePause : kMaxRestorePause);
+                           is_alone() ? kFirstRestorePause : kMaxRestorePause);
     if (job.pause == kMaxRestorePause) job.lease->keys.end_newness();
     lane(job.node).waiting.emplace(env_.event_now() + job.pause, job);
 }

@@ -71,7 +71,9 @@ class Restorer final : private nodes::AnswerEvents {
     void on_present(const Job& job);
     void restore_counter(Job job);
     void on_counter_restored(const Job& job, NodeVote vote);
-    bool can_prove_alone(const Lease& lease) const;
+    bool may_restore_alone(const Lease& lease) const;
+    void accept(const Job& job);
+    bool is_alone() const;
     void try_later(Job job);
     bool is_held(const Job& job) const;
     Lane& lane(int node) { return lanes_[static_cast<std::size_t>(node)]; }

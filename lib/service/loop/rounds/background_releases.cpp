@@ -27,7 +27,7 @@ void BackgroundReleases::on_block_ended(SharedVerdict verdict, Instant call_end,
 void BackgroundReleases::on_dropped(const Lease& lease) {
     if (lease.stays || lease.kept_until != Instant{}) return;  // Its keys are meant to stay.
     const protocol::Call call{protocol::CallKind::release, context_.env().event_now(), lease.ttl};
-    DroppedLock lock{lease.token(), {}, context_.call_limits().of(call).end};
+    DroppedLock lock{lease.token(), {}, context_.call_limits().of(call)};
     if (lock.call_end <= call.started) return;
     lock.verdict.begin(context_.node_count(), lease.holders(), lease.keys.may_hold(),
                        lease.validity_end());

@@ -29,7 +29,8 @@ void Downgrade::start(Nanos time_limit, Instant grace_end) {
          .ttl = lease.expiry() - now,  // Rule C6: a node may have missed the last extension.
          .fence = counts,
          .note = voters_.notes.in_key(lease),
-         .former = lease.token()},
+         .former = lease.token(),
+         .by_holder = voters_.quarantines.trusts_holders()},
         able, time_limit);
 }
 

@@ -4,6 +4,7 @@
 #include <functional>
 
 #include "lib/service/loop/context.h"
+#include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
 
@@ -51,17 +52,24 @@ void LateAnswers::expect_releases(const Token& token, const SharedVerdict& verdi
     releases_[token.hex] = verdict;
 }
 
-protocol::ReleaseReply LateAnswers::reply_of(int node, NodeVote vote) const {
+protocol::ReleaseReply LateAnswers::reply_of(int node, NodeVote vote, bool precedes_restore) const {
     const nodes::Node& its = context_.node(node);
     // status() allocates, so it comes last.
     const bool quarantined =
         vote == NodeVote::absent && !its.ready() && its.status().quarantined > Nanos{0};
-    return {vote, context_.env().now(), quarantined};
+    const Instant now = context_.env().now();
+    // The only server has lost the key, but has given the lock to nobody else (rule G7).
+    const protocol::Quarantines& quarantines = context_.servers().quarantines();
+    if (quarantined && precedes_restore && quarantines.trusts_holders() &&
+        quarantines.grants_since_loss(now) == nodes::ServerLoss::Grants::none)
+        vote = NodeVote::granted;
+    return {vote, now, quarantined};
 }
 
 void LateAnswers::count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const {
-    const protocol::ReleaseReply reply = reply_of(node, vote);
-    verdict.on_reply(node, vote, reply.at, reply.quarantined);
+    // A node sends its undos before anything else on a new connection.
+    const protocol::ReleaseReply reply = reply_of(node, vote, /*precedes_restore=*/true);
+    verdict.on_reply(node, reply.vote, reply.at, reply.quarantined);
 }
 
 }  // namespace quorumlock::detail

@@ -29,7 +29,7 @@ class LateAnswers {
     void expect_releases(const Token& token, const SharedVerdict& verdict);
     void on_answer(int node, nodes::Step step, const Token& token, NodeVote vote);
     /// Adds what a verdict needs to know about a vote that has just arrived.
-    protocol::ReleaseReply reply_of(int node, NodeVote vote) const;
+    protocol::ReleaseReply reply_of(int node, NodeVote vote, bool precedes_restore) const;
     /// Gives a verdict a reply that belongs to no round.
     void count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const;
 

@@ -15,9 +15,8 @@ namespace {
 constexpr Nanos kCalmAfter = std::chrono::seconds(2);
 /// A timer that is this late shows that the process was paused.
 constexpr Nanos kPausedIfLateBy = std::chrono::seconds(1);
-/// Enough for a new connection, and for the holders' head start on a server that has restarted.
+/// Enough for a new connection.
 constexpr Nanos kRecheckTakes = std::chrono::seconds(2);
-static_assert(protocol::kLongHeadStart + protocol::kHeadStartForProxy < kRecheckTakes);
 static_assert(protocol::kMaxRetryPause < kCalmAfter, "an outage must not end between two attempts");
 static_assert(nodes::kMinProbePause < protocol::kDefaultOutageGrace,
               "a call must outlast the first probe of a silent server");

@@ -101,7 +101,8 @@ void Release::start_delayed(const Token& kept, Nanos delay, Nanos time_limit) {
          .token = &kept_,
          .ttl = std::chrono::ceil<std::chrono::milliseconds>(delay),
          .note = voters_.notes.in_kept_key(lease),
-         .former = lease.token()},
+         .former = lease.token(),
+         .by_holder = voters_.quarantines.trusts_holders()},
         judge_.round_votes().open, time_limit);
     apply();
 }
@@ -129,14 +130,18 @@ void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
     if (must_be_kept && unchecked_.has(node) && counted(answer.vote) == NodeVote::refused) {
         // Rule R8: an earlier swap has replaced the holder's token, or the lock is gone.
         unchecked_.remove(node);
-        return ask(
-            {.step = Step::swap, .resource = lease_->resource(), .token = &kept_, .former = kept_},
-            node);
+        return ask({.step = Step::swap,
+                    .resource = lease_->resource(),
+                    .token = &kept_,
+                    .former = kept_,
+                    .by_holder = voters_.quarantines.trusts_holders()},
+                   node);
     }
     // After a failure the node repeats the release by itself, and the reply to that counts too.
     if (record(node, answer, env_.event_now()) == NodeVote::failed) share_history();
-    const auto its = judge_.has_verdict() ? voters_.late.reply_of(node, answer.vote)
-                                          : protocol::ReleaseReply{answer.vote};
+    const auto its = judge_.has_verdict()
+                         ? voters_.late.reply_of(node, answer.vote, lease_->keys.awaits_restore())
+                         : protocol::ReleaseReply{answer.vote};
     reply(node).vote = judge_.on_reply(node, its, must_be_kept);
     apply();
 }

@@ -6,7 +6,6 @@
 
 #include "lib/protocol/quarantine.h"
 #include "lib/protocol/quorum.h"
-#include "lib/service/first_start_notice.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
@@ -59,10 +58,8 @@ Instant RestartWatch::start_not_before(Instant deadline) const {
     const Instant now = env_.event_now();
     const auto young = static_cast<int>(quarantines.quarantined(now));
     if (!quarantines.first_start_lacks_nodes(now) ||
-        young < protocol::quorum(context_.node_count())) {
-        // Holders get a head start to put their keys back on a restarted server (rule G5).
-        return quarantines.head_start_end(now);
-    }
+        young < protocol::quorum(context_.node_count()))
+        return Instant::min();
     const Instant opened = deadline - context_.settings().options.connect_timeout;
     return std::min(deadline, opened + kLastServerTakes);
 }
@@ -73,12 +70,7 @@ void RestartWatch::review() {
     // A cluster that is not settled has members whose age is not known yet.
     const bool settled = std::all_of(context_.nodes().begin(), context_.nodes().end(),
                                      [](const auto& node) { return node->settled(); });
-    if (settled && quarantines.decide_first_start(now)) {
-        must_share_ = true;
-        context_.notice(first_start_notice());
-    }
-    const Instant head_start_end = quarantines.head_start_end(now);
-    if (head_start_end > now) env_.arm(head_start_timer_, head_start_end);
+    if (settled && quarantines.decide_first_start(now)) must_share_ = true;
     const auto changes = quarantines.review(now);
     for (const auto& change : changes) {
         context_.node(change.node).set_quarantine(change.run_id, change.until);
@@ -100,7 +92,6 @@ void RestartWatch::record_use(Nanos ttl) {
     recorded_ttl_ = settings.trusted(protocol::rounded_for_record(ttl));
     const Nanos span = protocol::quarantine_span(recorded_ttl_, settings.drift_ppm);
     use_due_ = env_.event_now() + span;
-    if (quarantines.waives_all()) return;
     quarantines.record().add_use(span, env_.event_now());
     share_record();
 }
@@ -119,11 +110,6 @@ bool RestartWatch::is_sharing() const {
         sharing = sharing || (replies && status.backlog > 0);
     });
     return sharing;
-}
-
-void RestartWatch::close() {
-    env_.disarm(head_start_timer_);
-    restorer_.close();
 }
 
 }  // namespace quorumlock::detail

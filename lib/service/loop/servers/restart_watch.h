@@ -38,7 +38,7 @@ class RestartWatch {
     }
     /// A server may not have got the record yet, so closing its connection could lose it.
     bool is_sharing() const;
-    void close();
+    void close() { restorer_.close(); }
 
     Restorer& restorer() noexcept { return restorer_; }
 
@@ -58,7 +58,6 @@ class RestartWatch {
     NodeSet away_;           ///< Nodes that were not ready at the last update().
     Nanos recorded_ttl_{0};  ///< The record covers locks up to this TTL until use_due_.
     Instant use_due_ = Instant::min();
-    env::TimerOf<&RestartWatch::update> head_start_timer_{*this};
 };
 
 }  // namespace quorumlock::detail

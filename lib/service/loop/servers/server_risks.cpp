@@ -1,5 +1,7 @@
 #include "lib/service/loop/servers/server_risks.h"
 
+#include <format>
+
 #include "lib/base/spelling.h"
 
 namespace quorumlock::detail {

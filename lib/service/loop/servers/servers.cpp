@@ -18,15 +18,13 @@ bool agree(Nanos a, Nanos b) { return a - b <= kClockBound && b - a <= kClockBou
 
 }  // namespace
 
-nodes::SafetyMode safety_mode_for(const ServiceOptions& options, std::size_t nodes) {
-    if (options.restart_guard == RestartGuard::strict) return nodes::SafetyMode::strict;
-    const bool doubts = options.restart_guard == RestartGuard::automatic && nodes > 1;
-    return doubts ? nodes::SafetyMode::doubting : nodes::SafetyMode::trusting;
-}
-
-std::string record_key_for(const ServiceOptions& options, std::size_t nodes) {
-    const bool needed = safety_mode_for(options, nodes) != nodes::SafetyMode::trusting;
-    return needed ? options.prefix + std::string(nodes::kRecordPrefix) : std::string();
+void set_guard(nodes::NodeOptions& nodes, const Settings& settings) {
+    nodes.guard = settings.options.restart_guard;
+    if (nodes.guard == RestartGuard::off) return;
+    // The ACL of the manual allows every key that begins like the restart record.
+    nodes.record_key = settings.options.prefix + std::string(nodes::kRecordPrefix);
+    nodes.mark_key = nodes.record_key + ":mark";
+    nodes.quarantine = protocol::quarantine_span(settings.options.max_ttl, settings.drift_ppm);
 }
 
 Servers::Servers(const Settings& settings, const std::vector<std::string>& labels)
@@ -72,7 +70,7 @@ std::string Servers::restart_advice(const std::vector<NodeReport>& nodes, Instan
     const int spare = total - protocol::quorum(total);
     if (down > spare || down + quarantined <= spare || !quarantines_.follows_restart(now))
         return {};
-    return restart_advice_text(labels_.size());
+    return restart_advice_text(labels_.size(), quarantines_.mode());
 }
 
 NodeSet Servers::trusted_clocks() const {

@@ -17,11 +17,8 @@
 
 namespace quorumlock::detail {
 
-/// Returns NodeOptions::safety for a service with this many nodes.
-nodes::SafetyMode safety_mode_for(const ServiceOptions& options, std::size_t nodes);
-/// Returns NodeOptions::record_key for a service with this many nodes. The only server needs no
-/// record where it has no quarantine.
-std::string record_key_for(const ServiceOptions& options, std::size_t nodes);
+/// Sets the options by which `nodes` guard against restarts.
+void set_guard(nodes::NodeOptions& nodes, const Settings& settings);
 
 class Servers {
   public:
