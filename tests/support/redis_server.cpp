@@ -14,6 +14,7 @@
 #include <sstream>
 #include <thread>
 
+#include "lib/nodes/redis/redis_scripts.h"
 #include "tests/support/free_port.h"
 #include "tests/support/give_up.h"
 #include "tests/support/resp_client.h"
@@ -115,7 +116,10 @@ RedisServer::RedisServer(RedisOptions options) : options_(std::move(options)) {
     for (int tries = 0; tries < 5; ++tries) {
         port_ = free_port();
         if (options_.tls) tls_port_ = free_port();
-        if (launch()) return;
+        if (launch()) {
+            if (!options_.probation && !options_.sentinel) skip_probation();
+            return;
+        }
         kill9();
     }
     give_up("RedisServer: " + options_.program + " does not start: " + log_of(dir_));
@@ -152,6 +156,19 @@ bool RedisServer::wait_until_it_answers() {
         std::this_thread::sleep_for(milliseconds(2));
     }
     return false;
+}
+
+/// A process that has this script in its cache counts as one that has served its probation (rule
+/// G11). SCRIPT LOAD comes first, because tests count the calls of EVAL.
+void RedisServer::skip_probation() const {
+    const std::string script(nodes::kProbationScript);
+    const auto end = steady_clock::now() + kStartLimit;
+    std::string said;
+    // A replica may be loading its primary's data.
+    while ((said = command({"SCRIPT", "LOAD", script})).starts_with("-LOADING") &&
+           steady_clock::now() < end)
+        std::this_thread::sleep_for(milliseconds(2));
+    if (said != nodes::kProbationSha) (void)command({"EVAL", script, "0"});
 }
 
 std::string RedisServer::uri() const {

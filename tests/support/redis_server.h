@@ -40,6 +40,8 @@ struct RedisOptions {
     bool sentinel = false;
     /// Reads each request 150 ms late, also those of command().
     bool late = false;
+    /// The first client waits for the probation of a new server, as it does outside of tests.
+    bool probation = false;
 };
 
 /// Whether this server of a group is to be late. With TEST_LATE_SERVER=1 in the environment, the
@@ -76,22 +78,24 @@ class RedisServer {
     void freeze();
     void resume();
     /// Kills the server if it runs, and starts it on the same port, empty, with the same options.
+    /// The new process has not served its probation.
     void restart();
     bool running() const noexcept { return pid_ > 0; }
 
     /// Sends a command over a new connection, with authentication if needed. Returns text like
     /// RespClient::command.
     std::string command(const std::vector<std::string>& args) const;
-    /// The number of keys in database 0, without the restart record. Most tests use it to check
-    /// that no key is left.
+    /// The number of keys in database 0, without the restart record and the mark. Most tests use it
+    /// to check that no key is left.
     std::string dbsize() const {
-        return command({"EVAL", "return redis.call('DBSIZE') - redis.call('EXISTS', KEYS[1])", "1",
-                        "quorumlock:restarts"});
+        return command({"EVAL", "return redis.call('DBSIZE') - redis.call('EXISTS', unpack(KEYS))",
+                        "2", "quorumlock:restarts", "quorumlock:restarts:mark"});
     }
 
   private:
     bool launch();
     bool wait_until_it_answers();
+    void skip_probation() const;
     void reap();
 
     RedisOptions options_;
