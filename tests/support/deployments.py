@@ -54,10 +54,14 @@ class Deployment:
         self.options = options
         self.folder = pathlib.Path(folder)
         self.processes = {}
+        self.used_places = set()
 
     def start(self, place, *options, program=OLD):
+        """Only the first server in a place is spared the probation."""
         host, port = place
-        self.processes[place] = Server(*options, host=host, port=port, program=program, directory=self.folder).process
+        self.processes[place] = Server(*options, host=host, port=port, program=program, directory=self.folder,
+                                       probation=place in self.used_places).process
+        self.used_places.add(place)
 
     def start_server(self, place, *options, program=OLD):
         # Loopback connections come from HOST, whichever address a server has.

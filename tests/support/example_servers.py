@@ -8,7 +8,7 @@ from pathlib import Path
 
 import yaml
 from project import BIN, ROOT, until
-from redis_servers import HOST, free_port
+from redis_servers import HOST, PROBATION_SCRIPT, free_port
 
 DEPLOY = ROOT / "examples/deploy"
 START = yaml.safe_load((DEPLOY / "compose.yaml").read_text())["x-server"]["command"][-1].replace("$$", "$")
@@ -30,6 +30,7 @@ class ExampleServer:
         self.data = site.directory / f"data-{len(site.processes)}"
         self.data.mkdir()
         self.start()
+        self.type(f"SCRIPT LOAD {json.dumps(PROBATION_SCRIPT)}")
 
     def start(self) -> None:
         """On the same volume, with the site's current password."""

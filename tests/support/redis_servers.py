@@ -29,6 +29,8 @@ HOST = "127.0.0.1"
 # The kernel takes the ports of outgoing connections from above these, and above their cluster buses.
 PORTS = range(10_000, 22_000)
 NO_PERSISTENCE = ("--save", "")
+#: A server that has this script in its cache grants its first lock without a probation.
+PROBATION_SCRIPT = "return 'quorumlock: probation served'\n"
 _Self = TypeVar("_Self")
 _claimed: set[int] = set()
 _claiming = threading.Lock()
@@ -95,15 +97,17 @@ def _read_reply(stream: IO[bytes]) -> Any:
     return [_read_reply(stream) for _ in range(int(text))]
 
 
-def ask(address: str | tuple[str, int], *words: object) -> Any:
+def ask(address: str | tuple[str, int], *words: object, password: object = None) -> Any:
     """Sends a command to a unix socket or a port. The reply is a str, an int, a list or None."""
-    parts = [str(word).encode() for word in words]
     with socket.socket(socket.AF_UNIX if isinstance(address, str) else socket.AF_INET) as connection:
         connection.settimeout(60)
         connection.connect(address)
-        connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
         with connection.makefile("rb") as stream:
-            return _read_reply(stream)
+            for command in (("AUTH", password), words) if password else (words,):
+                parts = [str(word).encode() for word in command]
+                connection.sendall(b"*%d\r\n" % len(parts) + b"".join(b"$%d\r\n%s\r\n" % (len(part), part) for part in parts))
+                reply = _read_reply(stream)
+            return reply
 
 
 def _late_launcher() -> list[str]:
@@ -119,10 +123,12 @@ class Server:
 
     `tls` is a certificate and its key. The port then speaks TLS, and asks for no certificate.
     A `late` server reads each request 150 ms late, also those of command().
+    The first process has no probation, unless you ask for it. A restarted one is like any real server.
     """
 
     def __init__(self, *options: str | Path, host: str = HOST, port: int = 0, program: str | Path = "redis-server",
-                 directory: str | Path | None = None, tls: Sequence[str | Path] = (), late: bool = False) -> None:
+                 directory: str | Path | None = None, tls: Sequence[str | Path] = (), late: bool = False,
+                 probation: bool = False) -> None:
         launcher = _late_launcher() if late else []
         self.host, self.port = host, port or free_port(with_bus="--cluster-enabled" in options)
         self._owns_directory = directory is None
@@ -137,6 +143,8 @@ class Server:
                          "--unixsocket", self.socket, "--dir", self.directory]
         try:
             self.start()
+            if not probation and not files:
+                self.skip_probation(options[options.index("--requirepass") + 1] if "--requirepass" in options else None)
         except BaseException:
             self.close()
             raise
@@ -154,6 +162,13 @@ class Server:
             except OSError:
                 time.sleep(0.01)
         raise OSError(f"the server {self.uri} did not start:\n{self.log.read_text(errors='replace')[-1000:]}")
+
+    def skip_probation(self, password: object = None) -> None:
+        """A server that refuses both commands keeps its probation, which only costs time."""
+        for words in (("SCRIPT", "LOAD", PROBATION_SCRIPT), ("EVAL", PROBATION_SCRIPT, 0)):
+            with contextlib.suppress(ReplyError):
+                ask(self.socket, *words, password=password)
+                return
 
     def command(self, *words: object) -> Any:
         return ask(self.socket, *words)
