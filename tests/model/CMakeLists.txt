@@ -2,7 +2,7 @@
 if(QUORUMLOCK_SANITIZE)
     return()
 endif()
-file(GLOB of_code CONFIGURE_DEPENDS loan_*.cpp queue_*.cpp)
+file(GLOB of_code CONFIGURE_DEPENDS loan_*.cpp mark_*.cpp queue_*.cpp)
 quorumlock_tests(model TIMEOUT ${computing_seconds} SOURCES ${of_code})
 target_precompile_headers(model_tests PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
 

@@ -41,7 +41,7 @@ struct FenceRules {
     std::uint8_t attempts = 2;
     /// At the start. 0: absent, and never had a value.
     std::array<std::uint8_t, kNodes> counters{};
-    /// The number that each attempt proposes to all nodes. 0: none, like an older client.
+    /// The number that each attempt proposes to all nodes. 0: none.
     std::array<std::uint8_t, kMostAttempts> proposals{};
 
     // What may happen, besides messages that are lost, delayed or reordered, and locks that end.
