@@ -76,6 +76,7 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
         event = seen.now - seen.replicas->oldest;
     }
     ServerMark mark{seen.server, event_of(seen), as_date(event)};
+    if (seen.was_replica && former) mark.former = former->server.run_id;
     // A restart soon after a promotion must not shorten the time added for the former primary.
     if (former && former->state == MarkState::failover && !former->ended &&
         former->since + kCutOffPrimaryGrants > mark.since)
@@ -114,15 +115,17 @@ std::optional<ServerMark> ServerMark::parse(std::string_view text) {
         if (flag.before == "granted") mark.granted = true;
         if (flag.before == "lossy") mark.lossy = true;
         if (flag.before == "ended") mark.ended = parse_date(flag.after);
+        if (flag.before == "former") mark.former = flag.after;
     }
     return mark;
 }
 
 std::string ServerMark::text() const {
     return std::format(
-        "{} {} {} {}{}{}{}", server.run_id, server.history.empty() ? "-" : server.history,
+        "{} {} {} {}{}{}{}{}", server.run_id, server.history.empty() ? "-" : server.history,
         kMarkStates[static_cast<std::size_t>(state)], since.count(), granted ? " granted" : "",
-        lossy ? " lossy" : "", ended ? std::format(" ended={}", ended->count()) : "");
+        lossy ? " lossy" : "", ended ? std::format(" ended={}", ended->count()) : "",
+        former.empty() ? "" : " former=" + former);
 }
 
 Nanos ServerMark::quarantine_end(Nanos span) const noexcept {
@@ -170,6 +173,7 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
     stored.state = std::max(stored.state, known.state);
     stored.granted |= known.granted;
     stored.lossy |= known.lossy;
+    if (stored.former.empty()) stored.former = known.former;
     return stored;
 }
 

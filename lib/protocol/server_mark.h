@@ -45,6 +45,8 @@ struct ServerMark {
     bool lossy = false;    ///< Something contradicts that it has kept all locks.
     /// When an operator stated that it has kept them.
     std::optional<std::chrono::milliseconds> ended{};
+    /// After a failover: the run_id in the former primary's mark. Empty if that has not survived.
+    std::string former{};
 
     /// nullopt if the text is not a mark.
     static std::optional<ServerMark> parse(std::string_view text);
