@@ -274,6 +274,7 @@ ServerAdmission::Next ServerAdmission::on_mark_error(std::string_view error, Ins
     }
     if (decided_ && meaning.kind == CauseClass::no_space && !decided_->must_be_stored) {
         goes_ahead_ = true;  // A probation cannot begin there.
+        decided_->mark.granted |= decided_->mark.state == protocol::ServerMark::State::probation;
         return follow_mark(now);
     }
     return {.action = Next::Action::fail, .cause = cause_of(error)};

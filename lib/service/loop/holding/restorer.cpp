@@ -42,7 +42,7 @@ void Restorer::check_owner(Lease& lease, int node) {
 void Restorer::restore_all(int node) {
     lane(node).waiting.clear();
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        lease->keys.set_awaits_restore(true);
+        lease->keys.set_awaits_restore(context_.settings().repairers.has(node));
         restore(*lease, NodeSet::only(node));
     }
 }

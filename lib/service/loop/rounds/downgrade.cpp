@@ -43,7 +43,8 @@ NodeSet Downgrade::choose_nodes() {
             leave_out(i, {CauseClass::unsupported, "cannot replace a lock's token"});
         } else if (voters_.count() > 1 && !node.ready()) {  // A cluster may serve this key anyway.
             leave_out(i, node.status().cause);
-        } else if (!lease_->keys.may_hold().has(i) || lease_->keys.unproven(i)) {
+        } else if (!lease_->keys.may_hold().has(i) || lease_->keys.unproven(i) ||
+                   (voters_.quarantines.trusts_holders() && lease_->keys.awaits_restore())) {
             // The node lacks the key, or has a restored one that is not confirmed yet (rule H4).
             leave_out(i, {CauseClass::busy, "has no vote for this lock yet"});
         }

@@ -52,18 +52,23 @@ void LateAnswers::expect_releases(const Token& token, const SharedVerdict& verdi
     releases_[token.hex] = verdict;
 }
 
-protocol::ReleaseReply LateAnswers::reply_of(int node, NodeVote vote, bool precedes_restore) const {
+bool LateAnswers::is_missing_in_quarantine(int node, NodeVote vote) const {
     const nodes::Node& its = context_.node(node);
     // status() allocates, so it comes last.
-    const bool quarantined =
-        vote == NodeVote::absent && !its.ready() && its.status().quarantined > Nanos{0};
-    const Instant now = context_.env().now();
-    // The only server has lost the key, but has given the lock to nobody else (rule G7).
+    return vote == NodeVote::absent && !its.ready() && its.status().quarantined > Nanos{0};
+}
+
+bool LateAnswers::is_lost_unclaimed(int node, NodeVote vote) const {
     const protocol::Quarantines& quarantines = context_.servers().quarantines();
-    if (quarantined && precedes_restore && quarantines.trusts_holders() &&
-        quarantines.grants_since_loss(now) == nodes::ServerLoss::Grants::none)
-        vote = NodeVote::granted;
-    return {vote, now, quarantined};
+    return quarantines.trusts_holders() && is_missing_in_quarantine(node, vote) &&
+           quarantines.grants_since_loss(context_.env().event_now()) ==
+               nodes::ServerLoss::Grants::none;
+}
+
+protocol::ReleaseReply LateAnswers::reply_of(int node, NodeVote vote, bool precedes_restore) const {
+    // The lock was held until now, although its key is gone (rule G7).
+    if (precedes_restore && is_lost_unclaimed(node, vote)) vote = NodeVote::granted;
+    return {vote, context_.env().now(), is_missing_in_quarantine(node, vote)};
 }
 
 void LateAnswers::count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const {

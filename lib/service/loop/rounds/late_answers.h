@@ -30,10 +30,13 @@ class LateAnswers {
     void on_answer(int node, nodes::Step step, const Token& token, NodeVote vote);
     /// Adds what a verdict needs to know about a vote that has just arrived.
     protocol::ReleaseReply reply_of(int node, NodeVote vote, bool precedes_restore) const;
+    /// The only server lacks the key, but has granted no lock since it may have lost it.
+    bool is_lost_unclaimed(int node, NodeVote vote) const;
     /// Gives a verdict a reply that belongs to no round.
     void count(protocol::ReleaseVerdict& verdict, int node, NodeVote vote) const;
 
   private:
+    bool is_missing_in_quarantine(int node, NodeVote vote) const;
     struct OpenVotes {
         /// Leases stay in their pool, so the token shows whether this is still the same lock.
         bool is_obsolete() const {

@@ -137,6 +137,18 @@ void Release::on_answer(std::uint32_t tag, const nodes::Answer& answer) {
                     .by_holder = voters_.quarantines.trusts_holders()},
                    node);
     }
+    if (must_be_kept && lease_->keys.awaits_restore() &&
+        voters_.late.is_lost_unclaimed(node, answer.vote)) {
+        // The only server has lost the key before the holder could put it back (rule G7).
+        lease_->keys.set_awaits_restore(false);
+        return ask({.step = Step::repair,
+                    .resource = lease_->resource(),
+                    .token = &kept_,
+                    .ttl = kept_until_ - env_.event_now(),
+                    .note = voters_.notes.in_kept_key(*lease_),
+                    .restores = true},
+                   node);
+    }
     // After a failure the node repeats the release by itself, and the reply to that counts too.
     if (record(node, answer, env_.event_now()) == NodeVote::failed) share_history();
     const auto its = judge_.has_verdict()
