@@ -4,11 +4,11 @@ package quorumlock;
 public enum RestartGuard {
     // begin generated values
     /**
-     * It grants no lock until these have expired. There are two exceptions, which can give two holders: the only
-     * server of a service, and a first start of all servers.
+     * It grants no new lock until these have expired, if any client can know of the restart or failover. Running
+     * holders restore their locks. A server that seems new waits for 2 s.
      */
     AUTOMATIC,
-    /** It grants no lock until these have expired, without exceptions. */
+    /** A server that seems new waits until these have expired too. */
     STRICT,
     /** It grants locks at once. */
     OFF,

@@ -101,9 +101,9 @@ public final class ServiceOptions {
     }
 
     /**
-     * A server that restarts may have lost its locks, so it grants none until these have expired. "automatic" makes
-     * two exceptions, which can give two holders: the only server of a service, and a first start of all servers.
-     * "strict" makes none. With "off", every server grants locks at once. Default: automatic.
+     * A server that restarts or fails over may have lost its locks, so it grants no new ones until these have
+     * expired. "automatic" does that if any client can know of the event. "strict" also makes a server wait that
+     * seems new. With "off", every server grants locks at once, which can give two holders. Default: automatic.
      */
     public ServiceOptions restartGuard(RestartGuard restartGuard) {
         numbers[Native.SERVICE_RESTART_GUARD] = Arguments.given("restartGuard", restartGuard).ordinal();
