@@ -140,7 +140,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     std::optional<Instant> saw_granting(std::string_view replication_id) const noexcept;
     /// A promoted member has another address than its primary, so only the cluster can say this.
     /// `find` takes a master_replid.
-    void ask_for_predecessor(std::function<std::optional<Instant>(std::string_view)> find) {
+    void ask_for_predecessor(std::function<std::optional<FormerPrimary>(std::string_view)> find) {
         find_predecessor_ = std::move(find);
     }
     /// How a cluster member is asked while the key's slot moves.
@@ -174,7 +174,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
 
     // The connection.
     std::optional<Cause> on_connecting() override { return events_->on_connecting(index_); }
-    std::optional<Instant> inherited() const override;
+    std::optional<FormerPrimary> former_primary() const override;
     void on_probation() override { notify(); }
     Verdict on_candidate(const Candidate& candidate) override;
     Cause why_unfit(const ServerIdentity& identity) const;
@@ -304,7 +304,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     bool watched_ = false;    ///< Somebody waits for locks.
     bool suspects_map_ = false;
     bool has_evicted_ = false;
-    std::function<std::optional<Instant>(std::string_view)> find_predecessor_;
+    std::function<std::optional<FormerPrimary>(std::string_view)> find_predecessor_;
     bool has_routes_ = false;  ///< A proxy has passed INFO and a lock to different servers.
     std::string text_;         ///< Answer::text of a mark points to it.
     Refusal refusal_;          ///< The last error reply.

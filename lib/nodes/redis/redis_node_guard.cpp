@@ -12,7 +12,7 @@ namespace quorumlock::nodes {
 
 // ---- a new connection ----
 
-std::optional<Instant> RedisNode::inherited() const {
+std::optional<FormerPrimary> RedisNode::former_primary() const {
     if (!find_predecessor_ || !connector_.server().has_history) return std::nullopt;
     return find_predecessor_(connector_.server().former_replication_id);
 }

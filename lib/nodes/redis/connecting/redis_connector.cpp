@@ -306,7 +306,7 @@ void RedisConnector::on_others_known() {
     }
     if (others_) session_.restart_wait();  // That time was not the server's.
     others_.reset();
-    perform(admission_.on_confirmed(env_.event_now(), events_.inherited()));
+    perform(admission_.on_confirmed(env_.event_now(), events_.former_primary()));
 }
 
 /// Rules G1, G2: the service decides whether the server may vote, because it knows the other nodes.

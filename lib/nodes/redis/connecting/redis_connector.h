@@ -51,8 +51,8 @@ class ConnectorEvents {
   public:
     /// See NodeEvents::on_connecting().
     virtual std::optional<Cause> on_connecting() = 0;
-    /// See ServerAdmission::on_confirmed().
-    virtual std::optional<Instant> inherited() const { return std::nullopt; }
+    /// For the server of the last handshake, if it is in a cluster.
+    virtual std::optional<FormerPrimary> former_primary() const { return std::nullopt; }
     /// The server must wait before it is a candidate.
     virtual void on_probation() {}
     virtual Verdict on_candidate(const Candidate& candidate) = 0;

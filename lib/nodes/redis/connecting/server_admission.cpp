@@ -143,8 +143,9 @@ ServerAdmission::Next ServerAdmission::on_select(const resp::Value& reply) {
 
 /// A restart from a file can look like a promotion, and the statistics tell the two apart
 /// (rule G8).
-ServerAdmission::Next ServerAdmission::on_confirmed(Instant now, std::optional<Instant> inherited) {
-    inherited_ = inherited;
+ServerAdmission::Next ServerAdmission::on_confirmed(Instant now,
+                                                    std::optional<FormerPrimary> former_primary) {
+    former_primary_ = former_primary;
     if (!known_.former().may_have_only_restarted(server(), now)) return date_promotion(now);
     return ask(Question::statistics, resp::command({"INFO", "stats", "commandstats"}), now);
 }
@@ -222,8 +223,12 @@ ServerAdmission::Next ServerAdmission::read_mark(Instant now) {
     };
     if (known_.former().known() && (known.restarted || known.replaced))
         seen_.predecessor = {as_word(known_.former().run_id()), latest(known_.granting_at())};
-    if (inherited_ && server().was_replica && !known.again)
-        seen_.predecessor = {.seen = latest(std::max(*inherited_, known_.granting_at()))};
+    if (former_primary_ && former_primary_->has_slots) {
+        seen_.was_replica = false;
+    } else if (former_primary_ && server().was_replica && !known.again) {
+        seen_.predecessor = {
+            .seen = latest(std::max(former_primary_->granting_at, known_.granting_at()))};
+    }
 
     // Behind a proxy, the handshake may have read another database (rule G9).
     if (server().pins_database || mark_key_ != kept_.key()) {

@@ -29,6 +29,12 @@ struct Candidate {
     std::optional<Instant> promoted_at{};
 };
 
+/// The member of a cluster whose replica a server was.
+struct FormerPrimary {
+    Instant granting_at{};   ///< See KnownServer.
+    bool has_slots = false;  ///< So the server has not replaced it, but has left it.
+};
+
 class ServerAdmission {
   public:
     struct Next {
@@ -56,9 +62,7 @@ class ServerAdmission {
     void begin(Instant now);
     /// Its replies are in KnownServer::info().
     Next on_handshake(Instant now);
-    /// `inherited`: the server has replaced another member of its cluster, which last showed then
-    /// that it grants locks.
-    Next on_confirmed(Instant now, std::optional<Instant> inherited);
+    Next on_confirmed(Instant now, std::optional<FormerPrimary> former_primary);
     Next on_reply(const resp::Value& reply, Instant now);
     /// Call it once after `admit`.
     Candidate candidate(Instant now);
@@ -131,7 +135,7 @@ class ServerAdmission {
     Instant greeted_at_{}, asked_at_{};
     Instant clock_read_at_{};  ///< The server's clock was read between greeted_at_ and this.
     Nanos discounted_{0};
-    std::optional<Instant> inherited_;
+    std::optional<FormerPrimary> former_primary_;
     std::optional<Instant> promoted_at_;  ///< See Candidate.
     std::string mark_key_;                ///< The key that ServerInfo::mark is from.
     protocol::Sighting seen_;
