@@ -17,6 +17,7 @@ pytestmark = pytest.mark.ci
 MEMBER = ("--cluster-enabled", "yes")
 QUICK_SYNC = ("--repl-diskless-sync-delay", "0")
 BUSY, UNAVAILABLE = 75, 69
+BRIEF = ("--max-ttl", "15s")  # A failover then stops new locks for 31 s.
 
 
 def auto(*servers: Server, scheme: str = "redis", login: str = "") -> str:
@@ -24,7 +25,7 @@ def auto(*servers: Server, scheme: str = "redis", login: str = "") -> str:
 
 
 def run(uri: str, name: str = "job", *options: str) -> subprocess.CompletedProcess[str]:
-    return subprocess.run([COMMAND, "run", name, "--nodes", uri, "--connect-timeout", "1s", *options, "--", "true"],
+    return subprocess.run([COMMAND, "run", name, "--nodes", uri, "--connect-timeout", "1s", *BRIEF, *options, "--", "true"],
                           capture_output=True, text=True, check=False, timeout=120)
 
 
@@ -41,7 +42,7 @@ def take_all_slots(member: Server) -> None:
 @contextlib.contextmanager
 def job(uri: str, name: str = "job") -> Iterator[subprocess.Popen[str]]:
     """It prints a line once it has the lock, and holds that until its input ends."""
-    command = [COMMAND, "run", name, "--nodes", uri, "--wait", "90s", "--ttl", "15s", "--", "sh", "-c", "echo held; cat"]
+    command = [COMMAND, "run", name, "--nodes", uri, "--wait", "90s", "--ttl", "15s", *BRIEF, "--", "sh", "-c", "echo held; cat"]
     with subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.PIPE, text=True) as process:
         try:
             yield process
@@ -105,7 +106,8 @@ def test_a_job_follows_the_failover_to_a_replica(fault: str) -> None:
                 getattr(primary, fault)()
                 replica.command("REPLICAOF", "NO", "ONE")
             await_renewal(replica)
-            until(lambda: run(uri).returncode == BUSY)
+            assert run(uri, "other", "--wait", "1m").returncode == 0
+            assert run(uri, "job", "--wait", "1s").returncode == BUSY
         assert replica.command("EXISTS", "job") == 0
 
 
@@ -218,4 +220,5 @@ def test_a_job_follows_the_failover_of_a_cluster_whose_only_endpoint_dies() -> N
             new = until(lambda: cluster.owner() not in (old, None) and cluster.owner())
             expiry = int(cluster.cli(new, "PEXPIRETIME", cluster.name))
             until(lambda: int(cluster.cli(new, "PEXPIRETIME", cluster.name)) > expiry > 0)
+            assert run(cluster.uri, f"{cluster.name}other", "--wait", "1m").returncode == 0
             assert run(cluster.uri, cluster.name, "--wait", "1s").returncode == BUSY

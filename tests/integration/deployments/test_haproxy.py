@@ -15,6 +15,9 @@ import pytest
 from project import COMMAND, lacks, output_of, until
 from redis_servers import HOST, NO_PERSISTENCE, Server, free_port
 
+BRIEF = ("--max-ttl", "15s")  # A restart then stops new locks for 16 s.
+MARK = "quorumlock:restarts:mark"
+
 
 @pytest.fixture
 def stack() -> Iterator[contextlib.ExitStack]:
@@ -62,7 +65,7 @@ class HaProxy:
 
 
 def start_waiter(stack: contextlib.ExitStack, uri: str, name: str) -> subprocess.Popen[bytes]:
-    waiter = start(stack, COMMAND, "--nodes", uri, "run", name, "--wait", "5m", "--", "true")
+    waiter = start(stack, COMMAND, "--nodes", uri, "run", name, "--wait", "5m", *BRIEF, "--", "true")
     until(lambda: json.loads(output_of(COMMAND, "--nodes", uri, "inspect", name, "--json")).get("waiting"))
     return waiter
 
@@ -70,7 +73,7 @@ def start_waiter(stack: contextlib.ExitStack, uri: str, name: str) -> subprocess
 def test_a_holder_keeps_its_lock_although_the_proxy_connects_a_waiter_first(stack: contextlib.ExitStack, directory: Path) -> None:
     server = stack.enter_context(Server(*NO_PERSISTENCE))
     uri = f"redis://{HOST}:{HaProxy(stack, directory, server).port}"
-    holder = start(stack, COMMAND, "--nodes", uri, "run", "job", "--wait", "1m", "--", "cat")
+    holder = start(stack, COMMAND, "--nodes", uri, "run", "job", "--wait", "1m", *BRIEF, "--", "cat")
     token = until(lambda: server.command("GET", "job"))
     waiter = start_waiter(stack, uri, "job")
     time.sleep(1)
@@ -90,11 +93,28 @@ def test_a_holder_keeps_its_lock_although_the_proxy_connects_a_waiter_first(stac
     assert waiter.wait(60) == 0
 
 
+def test_a_running_program_warns_later_ones_of_a_restart_that_left_no_data(stack: contextlib.ExitStack, directory: Path) -> None:
+    server = stack.enter_context(Server(*NO_PERSISTENCE))
+    uri = f"redis://{HOST}:{HaProxy(stack, directory, server).port}"
+    acquire = [COMMAND, "--nodes", uri, "acquire", "job", "--ttl", "1m"]
+    output_of(*acquire, "--wait", "1m")
+    witness = start(stack, COMMAND, "--nodes", uri, "run", "other", "--wait", "1m", "--", "cat")
+    token = until(lambda: server.command("GET", "other"))
+
+    server.kill()
+    time.sleep(0.1)  # The proxy's first try for the witness fails.
+    server.start()
+    until(lambda: server.command("GET", "other") == token)
+    assert subprocess.run([*acquire, "--wait", "5s"], check=False).returncode == 69
+    witness.communicate()
+    assert witness.returncode == 0
+
+
 def test_a_client_leaves_a_busy_former_primary_if_the_proxy_closes_its_sessions(stack: contextlib.ExitStack, directory: Path) -> None:
     former, successor = (stack.enter_context(Server("--requirepass", "secret", "--lua-time-limit", "10")) for _ in range(2))
     proxy = HaProxy(stack, directory, former)
     uri = f"redis://:secret@{HOST}:{proxy.port}"
-    output_of(COMMAND, "--nodes", uri, "acquire", "job", "--ttl", "1m", "--wait", "1m")
+    output_of(COMMAND, "--nodes", uri, "acquire", "job", "--ttl", "1m", "--wait", "1m", *BRIEF)
     waiter = start_waiter(stack, uri, "job")
 
     script = stack.enter_context(socket.create_connection((HOST, former.port)))
@@ -112,7 +132,7 @@ def test_an_earlier_stall_does_not_hide_a_failover_over_tls(stack: contextlib.Ex
     former, successor = (stack.enter_context(Server(tls=tls)) for _ in range(2))
     proxy = HaProxy(stack, directory, former)
     uri = f"rediss://{HOST}:{proxy.port}?ca={tls[0]}"
-    output_of(COMMAND, "--nodes", uri, "acquire", "job", "--ttl", "1m", "--wait", "1m")
+    output_of(COMMAND, "--nodes", uri, "acquire", "job", "--ttl", "1m", "--wait", "1m", *BRIEF)
     waiter = start_waiter(stack, uri, "job")
 
     former.freeze()
@@ -122,4 +142,5 @@ def test_an_earlier_stall_does_not_hide_a_failover_over_tls(stack: contextlib.Ex
     former.freeze()
     time.sleep(4)  # The first ping goes to the frozen server too.
     proxy.lead_to(successor)
-    assert waiter.wait(12) == 0
+    until(lambda: successor.command("EXISTS", MARK), 12)
+    assert waiter.wait(60) == 0

@@ -28,7 +28,7 @@ def test_calls_wait_for_the_last_server(count):
     with contextlib.ExitStack() as stack, early_runs(",".join(f"redis://{HOST}:{port}" for port in ports)):
         for port in reversed(ports):
             time.sleep(0.7)
-            stack.enter_context(Server(port=port))
+            stack.enter_context(Server(port=port, probation=True))
 
 
 def test_calls_wait_until_a_cluster_is_created():
@@ -36,7 +36,7 @@ def test_calls_wait_until_a_cluster_is_created():
     with contextlib.ExitStack() as stack, early_runs("redis+cluster://" + ",".join(places)):
         for place in places:
             time.sleep(0.4)
-            stack.enter_context(Server("--cluster-enabled", "yes", port=int(place.split(":")[1])))
+            stack.enter_context(Server("--cluster-enabled", "yes", port=int(place.split(":")[1]), probation=True))
         output_of("redis-cli", "--cluster", "create", *places, "--cluster-yes")
 
 

@@ -10,6 +10,7 @@ from project import COMMAND, ROOT, until
 from redis_servers import Server, Servers
 
 STRANGER = "a" * 32
+MARK = "quorumlock:restarts:mark"
 MEMBER = ("--cluster-enabled", "yes", "--repl-diskless-sync-delay", "0")
 # Servers are old after a second, and a failover counts for 16 s. No call depends on the machine's speed.
 OPTIONS = ("--max-ttl", "1s", "--node-timeout", "900ms", "--connect-timeout", "10s")
@@ -27,7 +28,7 @@ def await_age(*servers):
     until(lambda: all(int(re.search(r"uptime_in_seconds:(\d+)", each.command("INFO", "server"))[1]) > 3 for each in servers))
 
 
-def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the_lock():
+def test_a_new_program_with_the_basic_acl_counts_no_vote_of_a_promoted_server():
     acl = shlex.split(re.search(r"(?m)^ACL SETUSER .*", (ROOT / "docs/operations/permissions.md").read_text())[0])
     with Servers(3) as servers:
         promoted, witness, _ = servers
@@ -37,18 +38,17 @@ def test_a_new_program_with_the_basic_acl_believes_the_server_that_still_has_the
         await_age(*servers)
         # These calls need the third server, and a try waits only 100 ms for its connection (rule A3).
         assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "without a failover, one key blocks nobody"
-        assert not any(servers.command("EXISTS", "quorumlock:restarts:promoted"))
 
         promoted.command("REPLICAOF", "127.0.0.1", 1)
         promoted.command("REPLICAOF", "NO", "ONE")
-        refused = run(nodes, "orders:1")
-        assert refused.returncode == 75 and "promoted" in refused.stderr and "break" not in refused.stderr, refused.stderr
+        assert run(nodes, "orders:1", "--wait", "1s").returncode == 75
         promoted.command("SET", "orders:2", STRANGER, "PX", 600_000)
         assert run(nodes, "orders:2").returncode == 0, "a release that the failover has missed"
         assert not any("restarts" in str(each) for each in servers.command("ACL", "LOG"))
 
-        history, _, since = promoted.command("GET", "quorumlock:restarts:promoted").partition(" ")
-        promoted.command("SET", "quorumlock:restarts:promoted", f"{history} {int(since) - 600_000}")
+        run_id, history, state, since, *_ = promoted.command("GET", MARK).split()
+        assert state == "failover"
+        promoted.command("SET", MARK, f"{run_id} {history} {state} {int(since) - 600_000}")
         assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "an old failover"
 
 

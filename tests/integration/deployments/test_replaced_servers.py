@@ -40,7 +40,9 @@ def test_a_waiter_takes_no_lock_from_another_cluster_at_a_learned_address():
 @pytest.mark.parametrize("has_counter", [False, True])
 def test_fencing_tokens_grow_after_the_promotion_of_a_replica_whose_clock_is_behind(monkeypatch, has_counter):
     def fence(server):
-        return int(output_of(COMMAND, "run", "row", "--wait", "1m", "--nodes", server.uri, "--", "printenv", "QUORUMLOCK_FENCE"))
+        # A quarantine would outlast the lag of the clock, and so hide it.
+        return int(output_of(COMMAND, "run", "row", "--wait", "1m", "--nodes", server.uri, "--restart-guard", "off",
+                             "--", "printenv", "QUORUMLOCK_FENCE"))
 
     with monkeypatch.context() as patch:
         patch.setenv("LD_LIBRARY_PATH", str(BIN))  # LD_PRELOAD cannot hold a path with a space.

@@ -1,7 +1,7 @@
 """A primary crashes and is started again before any failover.
 
-Sentinels and a cluster with default settings, and the command with default options. The primary has
-lost the lock. Its holder must put it back before a client that was waiting gets it."""
+Sentinels and a cluster with default settings. The primary has lost the lock, and its holder puts it back.
+A client that was waiting gets it after the holder and the quarantine, which a small max_ttl shortens."""
 import subprocess
 
 import deployments
@@ -17,7 +17,7 @@ def test_the_holder_keeps_its_lock(kind):
         clients = []
 
         def run(*words):
-            clients.append(subprocess.Popen([COMMAND, "run", NAME, "--nodes", servers.uri, *words],
+            clients.append(subprocess.Popen([COMMAND, "run", NAME, "--nodes", servers.uri, "--max-ttl", "15s", *words],
                                             stdin=subprocess.PIPE))
             return clients[-1]
 
