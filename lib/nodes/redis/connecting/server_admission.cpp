@@ -295,6 +295,9 @@ ServerAdmission::Next ServerAdmission::decide_mark(Instant now) {
     seen_.now = server_time(now);
     seen_.has_waited = awaited_run_id_ == server().run_id && now >= probation_end_;
     seen_.goes_ahead = goes_ahead_;
+    // A recorded promotion is at least that old too, like a replica's connection.
+    if (seen_.replicas && server().promotion_seen)
+        seen_.replicas->oldest = std::max(seen_.replicas->oldest, now - *server().promotion_seen);
     const auto stored = protocol::ServerMark::parse(server().mark);
     protocol::MarkDecision next = protocol::next_mark(stored, kept_.own(), seen_);
     // The scripts take the key as an argument, by which a proxy chooses the server.
