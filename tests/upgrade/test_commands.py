@@ -128,18 +128,18 @@ def test_the_events_of_bench_have_the_same_keys():
 
 
 class TestSharedServers(OnServers):
-    def test_the_date_of_a_promotion_is_not_a_lock(self, servers):
+    def test_a_mark_is_not_a_lock(self, servers):
         servers[0].command("REPLICAOF", "127.0.0.1", 1)
         servers[0].command("REPLICAOF", "NO", "ONE")
         self.expect(0, NEW, "run", "a", "--max-ttl", "2s", "--", "true")
-        date = servers[0].command("GET", "quorumlock:restarts:promoted")
-        assert date
-        for program in (NEW, self.old):
-            assert "promoted" not in self.expect(0, program, "list", "--json")
-            assert "restarts:promoted" not in self.call(program, "doctor", "--json").stdout
-            self.expect(0, program, "nodes", "--wait-ready", "--max-ttl", "2s", "--timeout", "1m")
+        self.expect(0, NEW, "nodes", "--wait-ready", "--max-ttl", "2s", "--timeout", "1m")
+        mark = servers[0].command("GET", "quorumlock:restarts:mark")
+        assert " failover " in mark
+        assert "restarts:mark" not in self.expect(0, self.old, "list", "--json")
+        assert "restarts:mark" not in self.call(self.old, "doctor", "--json").stdout
+        self.expect(0, self.old, "nodes", "--wait-ready", "--max-ttl", "2s", "--timeout", "1m")
         self.expect(0, self.old, "run", "a", "--", "true")
-        assert servers[0].command("GET", "quorumlock:restarts:promoted") == date
+        assert servers[0].command("GET", "quorumlock:restarts:mark") == mark
 
     def test_locks_and_tokens(self):
         for one, other in self.both_ways:

@@ -46,14 +46,15 @@ def test_a_recorded_first_start_spares_the_quarantine(call, servers, writer, rea
     call(reader, "acquire a")
     for server in servers[:2]:
         server.command("FLUSHALL")
-    call(reader, "acquire b", 69)  # So it was the record.
+    call(reader, "acquire b --wait 0", 69)  # So it was the record.
 
 
 def test_a_restarted_server_waits_for_the_longest_recorded_lock(call, servers, writer, reader):
     call(writer, "acquire a --ttl 20m --max-ttl 20m")
     servers[0].kill()
     servers[0].start()
-    assert json.loads(call(reader, "nodes --json", 1))["nodes"][0]["guarded_ms"] > 15 * 60_000
+    # Today's version waits for its probation first.
+    assert until(lambda: json.loads(call(reader, "nodes --json", 1))["nodes"][0].get("guarded_ms")) > 15 * 60_000
 
 
 def test_both_continue_one_job_history(call, writer, reader):

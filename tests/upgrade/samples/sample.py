@@ -10,7 +10,7 @@ from project import ROOT, output_of
 from redis_servers import Server, Servers
 
 HERE = Path(__file__).parent
-NEWEST = 7
+NEWEST = 8
 #: Each scene, and the first format that has it.
 SCENES = {
     "lock": 1, "hash tag": 1,
@@ -20,7 +20,11 @@ SCENES = {
     "kept": 5,
     "no label": 6,
     "date of a promotion": 7,
+    "probation": 8, "open mark": 8, "restart": 8, "failover": 8, "lossy failover": 8, "ended quarantine": 8,
 }
+#: Scenes that programs no longer write, and the last format that has each.
+RETIRED = {"date of a promotion": 7}
+MARK = "quorumlock:restarts:mark"
 UNITS = {"s": 1, "ms": 1000, "us": 1_000_000}
 #: A key lives at least this long after it is loaded. Its owner would renew it meanwhile.
 MIN_TTL_MS = 3_600_000
@@ -28,6 +32,10 @@ MIN_TTL_MS = 3_600_000
 
 def directory_of(format_: int) -> Path:
     return HERE / f"format-{format_}"
+
+
+def has(format_: int, scene: str) -> bool:
+    return SCENES[scene] <= format_ <= RETIRED.get(scene, format_)
 
 
 def hash_of(text: str) -> str:

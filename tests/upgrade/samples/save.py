@@ -32,6 +32,7 @@ OPTIONS = {"max_ttl": "45s", "node_timeout": "7s", "connect_timeout": "9s", "min
            "retry_delay": "13ms", "retry_delay_max": "170ms", "drain_timeout": "19s", "max_backlog": 2300, "client_name": "till",
            "fence_retention": "29m", "restart_guard": "off", "label": "billing", "prefix": "app:", "outage_grace": "3s"}
 LONG = "--ttl 1h --max-ttl 1h"
+RESTART_RECORD = "quorumlock:restarts"
 #: One script, so that the keys belong to one moment.
 READ_KEYS = """local all = {}
 for _, key in ipairs(redis.call('KEYS', '*')) do
@@ -55,7 +56,8 @@ class Stage(contextlib.ExitStack):
         self.format, self.command, self.hand_over = format_, command, hand_over
         self.servers = self.enter_context(Servers(3))
         self.lines: list[dict[str, Any]] = []
-        self.keeps_restart_record = False
+        #: These name their server's process, so only their own scenes keep them.
+        self.left_out = {RESTART_RECORD, sample.MARK}
         self.environment = {**os.environ, "QUORUMLOCK_NODES": self.servers.nodes}
 
     def label(self, label: str) -> str:
@@ -91,7 +93,7 @@ class Stage(contextlib.ExitStack):
     def text(self) -> str:
         keys = []
         for key, ttl, value in sorted(self.servers[0].command("EVAL", READ_KEYS, 0)):
-            if self.keeps_restart_record or not key.endswith("quorumlock:restarts"):
+            if not key.endswith(tuple(self.left_out)):
                 content = {"members": dict(zip(value[::2], value[1::2], strict=True))} if isinstance(value, list) else {"value": value}
                 keys.append({"key": key, "ttl_ms": ttl if ttl >= 0 else None, **content})
         now = math.ceil(time.time())
@@ -164,7 +166,7 @@ def adopted(stage: Stage) -> None:
 
 
 def restart_record(stage: Stage, line: str) -> None:
-    stage.keeps_restart_record = True
+    stage.left_out.remove(RESTART_RECORD)
     stage.call(line)
 
 
@@ -202,6 +204,43 @@ def no_label(stage: Stage) -> None:
     stage.report("inspect orders:7")
 
 
+def use_one_server(stage: Stage) -> None:
+    stage.left_out.remove(sample.MARK)
+    stage.environment["QUORUMLOCK_NODES"] = stage.servers[0].uri
+
+
+def probation(stage: Stage) -> None:
+    use_one_server(stage)
+    stage.servers[0].command("SCRIPT", "FLUSH")
+    program = stage.start(stage.command, "acquire", "orders:7")
+    until(lambda: stage.servers[0].command("EXISTS", sample.MARK))
+    program.kill()
+
+
+def open_mark(stage: Stage) -> None:
+    use_one_server(stage)
+    stage.call("nodes")
+
+
+def restart(stage: Stage) -> None:
+    open_mark(stage)
+    stage.servers[0].command("SAVE")
+    stage.servers[0].kill()
+    stage.servers[0].start()
+    stage.call("nodes", 69)
+
+
+def failover(stage: Stage, is_lossy: bool) -> None:
+    (use_one_server if is_lossy else open_mark)(stage)
+    stage.promote()
+    stage.call("nodes", 69)
+
+
+def ended_quarantine(stage: Stage) -> None:
+    restart(stage)
+    stage.call("nodes --end-quarantine")
+
+
 PLAYS: dict[str, Callable[[Stage], object]] = {
     "lock": lock,
     "hash tag": lambda stage: lock(stage, "orders:{7}"),
@@ -223,6 +262,12 @@ PLAYS: dict[str, Callable[[Stage], object]] = {
     "promotion": lambda stage: promotion(stage, "strict", "quorumlock:promoted"),
     "no label": no_label,
     "date of a promotion": lambda stage: promotion(stage, "auto", "quorumlock:restarts:promoted"),
+    "probation": probation,
+    "open mark": open_mark,
+    "restart": restart,
+    "failover": lambda stage: failover(stage, is_lossy=False),
+    "lossy failover": lambda stage: failover(stage, is_lossy=True),
+    "ended quarantine": ended_quarantine,
 }
 
 
@@ -249,8 +294,8 @@ def main(format_: int, sources: Path, build: Path) -> None:
         program = Path(work, "hand_over")
         if format_ >= sample.SCENES["hand-over"]:
             sample.build_hand_over(sources, build, program)
-        for scene, first in sample.SCENES.items():
-            if format_ >= first:
+        for scene in sample.SCENES:
+            if sample.has(format_, scene):
                 with Stage(format_, command, program) as stage:
                     PLAYS[scene](stage)
                     texts.append(f"# {scene}\n{stage.text()}")

@@ -5,6 +5,7 @@ import os
 import re
 import shlex
 import subprocess
+import time
 
 import pytest
 import sample
@@ -20,7 +21,7 @@ PATIENT = ["--node-timeout", "20s", "--connect-timeout", "20s"]
 
 def scenes(*names):
     """Runs a test for each format that has one of these scenes."""
-    return pytest.mark.parametrize(("format_", "scene"), [(each, name) for name in names for each in FORMATS if each >= sample.SCENES[name]])
+    return pytest.mark.parametrize(("format_", "scene"), [(each, name) for name in names for each in FORMATS if sample.has(each, name)])
 
 
 def call(nodes, line, code=0):
@@ -183,7 +184,7 @@ def test_a_recorded_first_start_spares_the_quarantine(format_, scene, servers):
     servers[0].command("FLUSHALL")
     servers[1].command("FLUSHALL")
     # So it was the record. This call would wait for the dead server if it were patient.
-    assert subprocess.run([COMMAND, "--nodes", servers.nodes, "acquire", "b"], capture_output=True, check=False).returncode == 69
+    assert subprocess.run([COMMAND, "--nodes", servers.nodes, "acquire", "b", "--wait", "0"], capture_output=True, check=False).returncode == 69
 
 
 @scenes("long lock")
@@ -191,7 +192,8 @@ def test_a_restarted_server_waits_for_the_longest_recorded_lock(format_, scene, 
     data = Loaded(format_, scene, servers, on=servers[:1])
     servers[2].kill()
     servers[2].start()
-    assert data.json("nodes", 1)["nodes"][2]["guarded_ms"] > 30 * 60_000
+    # Its probation comes first.
+    assert until(lambda: data.json("nodes", 1)["nodes"][2].get("guarded_ms")) > 30 * 60_000
 
 
 def promote(servers):
@@ -209,14 +211,58 @@ def test_strict_counts_the_quarantine_from_the_recorded_promotion(format_, scene
 
 
 @scenes("date of a promotion")
-def test_a_server_that_was_promoted_long_ago_is_trusted(format_, scene, servers):
+def test_the_date_of_a_promotion_does_no_harm(format_, scene, servers):
     promote(servers)
-    data = Loaded(format_, scene, servers, ago=3600, on=servers[:1])
-    for name in "a", "b":
-        servers[1].command("SET", name, "0" * 32, "PX", 3_600_000)
+    data = Loaded(format_, scene, servers, ago=3600)
+    assert [lock["resource"] for lock in data.json("list")["locks"]] == ["orders:7"]
+    call(servers[0].uri, "acquire a --wait 0", 69)  # It is no mark, so it shortens no quarantine.
+    call(servers[1].uri, "acquire a --wait 0")
+    assert set(servers.command("GET", "quorumlock:restarts:promoted")) == {data.keys["quorumlock:restarts:promoted"]["value"]}
+
+
+def load_mark(format_, scene, servers, ago=0):
+    """On the first server, which is then the only node."""
+    if "failover" in scene:
+        promote(servers)
+    data = Loaded(format_, scene, servers, ago, on=servers[:1])
+    data.nodes = servers[0].uri
+    return data
+
+
+@scenes("probation")
+def test_a_probation_continues(format_, scene, servers):
+    began = time.time()
+    data = load_mark(format_, scene, servers, ago=-5)
     data.call("acquire a")
-    servers[0].command("DEL", "quorumlock:restarts:promoted")
-    data.call("acquire b", 75)  # So it was the record.
+    assert time.time() - began >= 2
+    assert servers[0].command("GET", sample.MARK).split()[2] == "open"
+
+
+@scenes("open mark")
+def test_a_mark_quarantines_only_another_process(format_, scene, servers):
+    Loaded(format_, scene, servers, on=servers[:2])
+    call(servers[0].uri, "acquire a --wait 0")
+    call(servers[1].uri, "acquire a --wait 0 --max-ttl 1h", 69)
+
+
+@scenes("restart", "failover", "lossy failover")
+def test_the_quarantine_counts_from_the_date_of_the_mark(format_, scene, servers):
+    data = load_mark(format_, scene, servers, ago=1800)
+    [node] = data.json("nodes --max-ttl 1h", 69)["nodes"]
+    assert 1_500_000 < node["guarded_ms"] < 1_900_000
+    data.call("acquire a --wait 0")
+
+
+@scenes("restart", "failover", "lossy failover")
+def test_an_operator_can_end_a_quarantine_unless_its_mark_is_lossy(format_, scene, servers):
+    data = load_mark(format_, scene, servers, ago=60)
+    data.call("nodes --end-quarantine --skip-former-primary --max-ttl 1h", 1 if "lossy" in scene else 0)
+    data.call("acquire a --wait 0 --max-ttl 1h", 69 if "lossy" in scene else 0)
+
+
+@scenes("ended quarantine")
+def test_an_ended_quarantine_stays_ended(format_, scene, servers):
+    load_mark(format_, scene, servers).call("acquire a --wait 0 --max-ttl 1h")
 
 
 @pytest.mark.parametrize("format_", FORMATS)
