@@ -1,6 +1,7 @@
 """Real Sentinels, a cluster and a name that moves, with the operations that fail them over."""
 import contextlib
 import itertools
+import os
 import pathlib
 import re
 import shutil
@@ -10,12 +11,14 @@ import tempfile
 import time
 
 import other_servers
-from project import BIN, ROOT, until
+from project import BIN, COMMAND, ROOT, output_of, until
 from redis_servers import HOST, Server, free_port
 
 OLD = "redis-server"
 Place = tuple[str, int]
 ADMIN = "admin on nopass ~* &* +@all".split()
+#: CLIENT PAUSE does not stop a primary's pings. One during a Sentinel's failover looks like a lost write to --end-quarantine.
+NO_PINGS = ("--repl-ping-replica-period", "3600", "--repl-timeout", "7200")
 
 
 def newer():
@@ -23,10 +26,13 @@ def newer():
     return str(other_servers.folder_of("redis-8.8") / "redis-server") if shutil.which("micromamba") else OLD
 
 
+def documented_upgrade() -> str:
+    return (ROOT / "docs/operations/replication.md").read_text().partition("## Rolling upgrades")[2]
+
+
 def documented_failover(set_up):
     """The rows of the manual's table, as (where, commands, what to wait for)."""
-    page = (ROOT / "docs/operations/replication.md").read_text().partition("## Rolling upgrades")[2]
-    rows = re.search(rf"(?m)^\| {set_up} \|.*(\n\| \|.*)*", page)[0].splitlines()
+    rows = re.search(rf"(?m)^\| {set_up} \|.*(\n\| \|.*)*", documented_upgrade())[0].splitlines()
     cells = [[cell.strip() for cell in row.split("|")[2:5]] for row in rows]
     return [(where, re.findall("`(.*?)`", commands), wait) for where, commands, wait in cells]
 
@@ -49,6 +55,7 @@ def running(kind, options=()):
 class Deployment:
     """Servers by their address. Clients come as the default user, and this script as admin."""
     variables = {}
+    uri: str
 
     def __init__(self, folder, options=()):
         self.options = options
@@ -113,6 +120,12 @@ class Deployment:
     def lead_to(self, place):
         """Moves the name or the proxy, if there is one."""
 
+    def finish_failover(self, old: Place) -> None:
+        """The manual's last step, which ends the new primary's quarantine."""
+        until(lambda: self.is_in_sync(old))
+        words = re.findall(r"`quorumlock ([^`]*--end-quarantine[^`]*)`", documented_upgrade())[0].split()
+        output_of(COMMAND, *words, env={**os.environ, **self.variables, "QUORUMLOCK_NODES": self.uri})
+
     def upgrade_around(self, old, fail_over, program):
         """The manual's rolling upgrade."""
         for place in self.servers:
@@ -120,6 +133,7 @@ class Deployment:
                 self.restart(place, program)
                 until(lambda place=place: self.is_in_sync(place))
         fail_over()
+        self.finish_failover(old)
         self.restart(old, program)
         assert not self.is_primary(old), "the old primary is back as a second one"
         until(lambda: self.is_in_sync(old))
@@ -447,6 +461,7 @@ class Cluster(Deployment):
             until(self.is_whole)
         for place in primaries:
             self.replace(place)
+            self.finish_failover(place)
         for place in primaries:
             until(self.is_whole)
             self.shut_down(place)

@@ -35,7 +35,7 @@ class ExampleServer:
     def start(self) -> None:
         """On the same volume, with the site's current password."""
         port = f"--port 0 --tls-port {self.port} {self.site.tls}" if self.site.tls else f"--port {self.port}"
-        script = f"{START.replace('/data', str(self.data)).strip()} --bind {HOST} --unixsocket s {port}"
+        script = f"{START.replace('/data', str(self.data)).strip()} --bind {HOST} --unixsocket s {port} {self.site.options}"
         self.process = self.site.start("sh", "-ec", script)
         until(lambda: self.type("PING", check=False) == "PONG")
 
@@ -56,6 +56,7 @@ class Site:
 
     def __init__(self, directory: Path) -> None:
         self.directory, self.password, self.tls = directory, "a/b+c, d=", ""
+        self.options = ""  #: More arguments of the servers.
         self.form = "redis://{}?password_env=LOCKS_PASSWORD"
         self.processes: list[subprocess.Popen[bytes]] = []
         self.clients: dict[tuple[str, int], subprocess.Popen[bytes]] = {}

@@ -6,10 +6,10 @@ under each restart guard. Half of these have never seen the server that is repla
 run in a loop and two long jobs go on. A database outside Redis shows whether two held at once.
 
 Then come planned failovers by the recipes of docs/operations/replication.md.
-These must never give two holders. In a cluster, that needs the check for open slots.
+These must never give two holders, and stop new locks only for seconds. In a cluster, that needs the check for open slots.
 
 The servers have default settings. A primary that is cut off has the two that this page asks for, and its
-Sentinels reconfigure two replicas at once."""
+Sentinels reconfigure two replicas at once. In a planned failover, it sends its replicas no pings."""
 import concurrent.futures
 import contextlib
 import itertools
@@ -22,12 +22,13 @@ import threading
 import time
 
 import pytest
-from deployments import Cluster, Endpoint, Replicas, Sentinels, documented_failover, running
+from deployments import NO_PINGS, Cluster, Endpoint, Replicas, Sentinels, documented_failover, running
 from project import BIN, COMMAND, ROOT, output_of, until
 from redis_proxy import Proxy
 
 pytestmark = pytest.mark.ci
 MAX_TTL_MS = 2000
+QUARANTINE = 77  # Seconds after a failover, by default.
 PAGE = ROOT / "docs/operations/replication.md"
 
 
@@ -102,7 +103,7 @@ class Jobs:
 
     def loop(self):
         while self.running:
-            code = subprocess.run([*self.command, "{r0}job", "--ttl", "3s", "--wait", "2m", "--quiet", "--", "true"],
+            code = subprocess.run([*self.command, "{r0}job", "--ttl", "3s", "--wait", "5m", "--quiet", "--", "true"],
                                   env=self.variables, check=False).returncode
             self.done += code == 0
             self.failed += code != 0
@@ -142,7 +143,7 @@ class Trial:
             if restore:
                 time.sleep(12)  # By now it refuses to write.
             over = now()
-            until(lambda: all(each.grants(over) > 20 for each in contenders.values()))
+            until(lambda: all(each.grants(over) > 20 for each in contenders.values()), 300)  # The jobs' max_ttl lengthens the quarantine.
             if restore:
                 restore()
             time.sleep(2)
@@ -155,7 +156,7 @@ class Trial:
             self.rows.append((self.kind, event, guard, each.grants(start, struck), each.grants(struck, over),
                               each.grants(over, end), each.pause(start, end), each.doubles(start)))
             self.expect(event, guard, each.violations() == "0", each.violations())
-        self.expect(event, "strict", contenders["strict"].doubles(start) == 0, "two held at once")
+            self.expect(event, guard, each.doubles(start) == 0, "two held at once")
         self.expect(event, "auto", not any(codes), f"contenders ended with {codes}")
         self.expect(event, "auto", not any(long), f"long jobs ended with {long}")
         self.expect(event, "auto", jobs.done > 0 and not jobs.failed, f"{jobs.failed} of the short jobs failed")
@@ -170,13 +171,14 @@ class Holders:
     JOB = 'a=$(date +%s%N); sleep 0.1; echo "$QUORUMLOCK_FENCE $a $(date +%s%N) $0" >> jobs'
     LEAD = 'echo "$QUORUMLOCK_FENCE" >> terms; exec sleep 86400'
 
-    def __init__(self, commands, uri, folder, ttls=("10s", "5s")):
+    def __init__(self, commands, uri, folder, ttls=("10s", "5s"), options=()):
         lead_ttl, self.job_ttl = ttls
+        self.options = options
         self.folder, self.running, self.failed = pathlib.Path(folder), True, []
         self.ahead = time.time_ns() - now()
         for name in "jobs", "terms":
             (self.folder / name).touch()
-        self.leaders = [subprocess.Popen([commands["new"], "--nodes", uri, "lead", "{r0}lead", "--ttl", lead_ttl, "-q", "--",
+        self.leaders = [subprocess.Popen([commands["new"], "--nodes", uri, *options, "lead", "{r0}lead", "--ttl", lead_ttl, "-q", "--",
                                           "sh", "-c", self.LEAD], cwd=folder) for _ in range(2)]
         self.threads = [threading.Thread(target=self.loop, args=(*each, uri)) for each in commands.items()]
         for thread in self.threads:
@@ -184,8 +186,8 @@ class Holders:
 
     def loop(self, version, command, uri):
         while self.running:
-            ended = subprocess.run([command, "--nodes", uri, "run", "{r0}auto", "--ttl", self.job_ttl, "--wait", "1m", "-q", "--",
-                                    "sh", "-c", self.JOB, version], cwd=self.folder, check=False, text=True, capture_output=True)
+            ended = subprocess.run([command, "--nodes", uri, *self.options, "run", "{r0}auto", "--ttl", self.job_ttl, "--wait", "1m", "-q",
+                                    "--", "sh", "-c", self.JOB, version], cwd=self.folder, check=False, text=True, capture_output=True)
             if ended.returncode != 0:
                 self.failed.append(f"{version}: exit code {ended.returncode}: {ended.stderr}")
             time.sleep(0.3)
@@ -218,11 +220,13 @@ class Planned:
         self.kind, self.programs, self.count, self.wrong = kind, programs, count, []
         self.commands = {"new": programs / "quorumlock"}
         self.recipe = {"pause": True} if pause else {}
+        # Without the pause, nobody can state that no lock was lost, so the quarantine takes its time.
+        self.ends_quarantine = pause or kind == "cluster"
         self.name = f"{kind}, {count} planned failovers{', with a pause' if pause else ''}"
 
     def strike(self, deployment, folder):
         contenders = Contenders(self.programs, deployment, "auto", folder)
-        holders = Holders(self.commands, deployment.uri, folder)
+        holders = Holders(self.commands, deployment.uri, folder, options=() if self.ends_quarantine else ("--max-ttl", "10s"))
 
         def all_get_the_lock():
             since = now()
@@ -235,9 +239,14 @@ class Planned:
             for number in range(self.count):
                 until(deployment.is_whole)
                 all_get_the_lock()
+                old = deployment.owner() if self.kind == "cluster" else deployment.primary()
                 deployment.planned_failover(number, **self.recipe)
-                time.sleep(3)
+                moved = time.monotonic()
+                if self.ends_quarantine:
+                    deployment.finish_failover(old)
                 all_get_the_lock()
+                assert not self.ends_quarantine or time.monotonic() - moved < QUARANTINE / 2
+                time.sleep(3)
         finally:
             codes = contenders.end(len(contenders.processes))
             same_leader = holders.stop()
@@ -256,9 +265,9 @@ class Planned:
 @pytest.mark.parametrize(("kind", "event", "contenders"), [
     pytest.param("endpoint", "cut off", 2, marks=pytest.mark.ci),
     *(pytest.param(kind, event, 4, marks=pytest.mark.full) for kind in KINDS for event in KINDS[kind].events)])
-def test_jobs_and_strict_locks_survive(kind, event, contenders):
+def test_jobs_survive_and_no_lock_has_two_holders(kind, event, contenders):
     trial = Trial(kind, BIN, contenders)
-    with running(KINDS[kind], settings_for_cut_off() if event == "cut off" else ()) as deployment:
+    with running(KINDS[kind], {"cut off": settings_for_cut_off(), "rolling upgrade": NO_PINGS}.get(event, ())) as deployment:
         trial.strike(deployment, event, deployment.folder)
         print("| servers | event | guard | locks before, during, after | longest pause | two holders |")
         for _, _, guard, before, during, after, pause, doubles in trial.rows:
@@ -269,11 +278,12 @@ def test_jobs_and_strict_locks_survive(kind, event, contenders):
 @pytest.mark.timeout(3600)
 @pytest.mark.parametrize(("kind", "count", "pause"), [
     *(pytest.param(kind, 1, False, marks=pytest.mark.ci) for kind in ("sentinel", "cluster")),
+    pytest.param("sentinel", 1, True, marks=pytest.mark.ci),
     *(pytest.param(kind, 20, False, marks=pytest.mark.full) for kind in ("sentinel", "cluster")),
     pytest.param("sentinel", 20, True, marks=pytest.mark.full)])
 def test_planned_failovers_never_give_two_holders(kind, count, pause):
     trial = Planned(kind, BIN, count, pause)
-    with running(KINDS[kind]) as deployment:
+    with running(KINDS[kind], NO_PINGS) as deployment:
         trial.strike(deployment, deployment.folder)
         assert not trial.wrong
 
@@ -284,10 +294,10 @@ def test_only_the_check_for_open_slots_keeps_a_moved_lock_from_a_second_holder(c
         pytest.skip("Valkey tells its replicas of open slots")
     with running(Cluster, ("--repl-diskless-sync-delay", "0")) as cluster, concurrent.futures.ThreadPoolExecutor() as pool:
         def acquire():
-            """Returns whether the lock is granted, once the cluster has said yes or no."""
+            """Returns whether the lock is granted, once the cluster has said yes or no. The lock outlasts the quarantine."""
             for _ in range(300):
-                tried = subprocess.run([COMMAND, "--nodes", cluster.uri, "acquire", f"{cluster.name}order", "--ttl", "1h"],
-                                       text=True, capture_output=True, check=False)
+                tried = subprocess.run([COMMAND, "--nodes", cluster.uri, "acquire", f"{cluster.name}order", "--ttl", "1h",
+                                        "--max-ttl", "5s", "--wait", "0"], text=True, capture_output=True, check=False)
                 if tried.returncode == 0 or "the lock is held" in tried.stderr:
                     return tried.returncode == 0
                 time.sleep(0.2)
@@ -321,7 +331,7 @@ def test_only_the_check_for_open_slots_keeps_a_moved_lock_from_a_second_holder(c
 def test_a_rolling_upgrade_behind_a_proxy_or_a_list_never_has_two_primaries(kind, by_proxy):
     # With Sentinel, these settings would hide a missing pause.
     settings = settings_for_cut_off() if kind is Replicas else ()
-    with (running(kind, (*settings, "--repl-diskless-sync-delay", "0")) as deployment,
+    with (running(kind, (*settings, *NO_PINGS, "--repl-diskless-sync-delay", "0")) as deployment,
           Proxy(deployment.primary()[1], summarises=False) as proxy):
         def check_that_only_one_grants(old):
             if any(deployment.is_primary(place) for place in deployment.servers if place != old):

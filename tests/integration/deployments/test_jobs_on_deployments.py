@@ -1,6 +1,6 @@
 """Scheduled jobs on Sentinels and on a cluster.
 
-The servers and the command have default settings. Each job runs once and is listed, also after a
+The command has default settings. Each job runs once and is listed, also after a
 planned failover, and after its slot has moved."""
 import concurrent.futures
 import json
@@ -56,7 +56,7 @@ def check_records(machines: Machines) -> None:
     machines.call("jobs", "--check", code=1)
     assert 'quorumlock_job_failing{name="failing"} 1\n' in machines.call("jobs", "--prometheus")
     assert json.loads(machines.call("inspect", "failing", "--json"))["last_run"]["exit_code"] == 1
-    machines.run("other", "--prefix", "app:")
+    machines.run("other", "--prefix", "app:", "--max-ttl", "5s")  # Nobody has ended the quarantine of this prefix.
     assert machines.listed("--prefix", "app:") == ["other"]
     for job in ("failing", "monthly"):
         machines.call("jobs", job, "--forget")
@@ -65,10 +65,16 @@ def check_records(machines: Machines) -> None:
 
 @pytest.mark.parametrize("kind", [deployments.Sentinels, deployments.Cluster])
 def test_each_job_runs_once_and_is_listed(kind):
-    with deployments.running(kind) as servers:
+    with deployments.running(kind, deployments.NO_PINGS) as servers:
         machines = Machines(str(COMMAND), servers.uri, servers.folder)
         machines.run_all_once()
-        servers.planned_failover(0)
+        if kind is deployments.Cluster:
+            old = servers.owner()
+            servers.planned_failover(0)
+        else:
+            old = servers.primary()
+            servers.planned_failover(0, pause=True)
+        servers.finish_failover(old)
         machines.run_all_once()
         if kind is deployments.Cluster:
             until(servers.is_whole)

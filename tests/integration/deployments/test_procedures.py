@@ -64,8 +64,8 @@ def type_everywhere(site, lines, **words):
             server.type(re.sub("[A-Z]+", lambda found: words.get(found[0], found[0]), line))
 
 
-def restart_in_turn(site):
-    """The loop of the manual. Its `ssh` asks this test to restart a server."""
+def run_with_ssh(site, script):
+    """Its `ssh` asks this test to restart the next server."""
     requests = site.directory / "requests"
     site.succeed("mkfifo requests replies")
 
@@ -79,7 +79,11 @@ def restart_in_turn(site):
 
     threading.Thread(target=serve, daemon=True).start()
     ssh = 'ssh() { echo "$1" | tee requests; cat replies >/dev/null; }\n'
-    assert site.succeed(ssh + block("restarts", "A rolling restart")).count("redis3\n") == 1
+    return site.succeed(ssh + script)
+
+
+def restart_in_turn(site):
+    assert run_with_ssh(site, block("restarts", "A rolling restart")).count("redis3\n") == 1
     site.succeed("quorumlock nodes --wait-ready")
 
 
@@ -169,6 +173,19 @@ def test_break_a_lock(site):
     until(lambda: len(site.terms(JOB)) > len(jobs))
     site.check()
     assert site.terms(LEADER) == leaders
+
+
+@pytest.mark.parametrize("storage", ["append-only file", "snapshot"])
+def test_a_planned_restart_of_the_only_server_stops_new_locks_only_for_seconds(empty, storage):
+    (empty.directory / "config").write_text("{}")  # A quarantine lasts 62 s.
+    if storage == "snapshot":
+        empty.options = "--appendonly no"
+    site = open_site(empty, 1)
+    with same_holders(site):
+        run_with_ssh(site, block("restarts", "Restart the only server"))
+        site.succeed("quorumlock run orders:new --wait 0 -- true")
+        ended = time.monotonic()
+    assert time.monotonic() - ended < 30
 
 
 @pytest.mark.full
