@@ -182,8 +182,9 @@ def names_the_section(ended):
     return f'(see "{TITLE}" in the manual)' in " ".join(ended.stdout.split())
 
 
-LOCKING = [("run", "job", "--", "true"), ("run", "job", "--wait", "300ms", "--", "true"), ("run", "job", "--slots", "3", "--", "true"),
-           ("run", "job", "--shared", "--", "true"), ("run", "job", "--once-per", "1h", "--wait", "0s", "--", "true"), ("acquire", "job"),
+TRY = ("--wait", "0s")  # Without it, the command would wait for the end of the quarantine.
+LOCKING = [("run", "job", *TRY, "--", "true"), ("run", "job", "--wait", "300ms", "--", "true"), ("run", "job", "--slots", "3", *TRY, "--", "true"),
+           ("run", "job", "--shared", *TRY, "--", "true"), ("run", "job", "--once-per", "1h", *TRY, "--", "true"), ("acquire", "job", *TRY),
            ("nodes",), ("bench", "--seconds", "1")]
 
 

@@ -70,7 +70,7 @@ def test_lead_says_that_max_ttl_shortens_the_outage_that_it_survives(servers):
 def test_a_long_quarantine_is_explained_and_can_be_ended(servers):
     assert call(servers, "run", "r", "--ttl", "1h", "--max-ttl", "1h", "--wait", "1m", "--", "true").returncode == 0
     restart(*servers[:2])
-    for words in (["acquire", "r"], ["nodes"], ["doctor"]):
+    for words in (["acquire", "r", "--wait", "0"], ["nodes"], ["doctor"]):
         ended = call(servers, *words)
         assert "larger max_ttl" in " ".join((ended.stdout + ended.stderr).split()), words
     servers.command("DEL", "quorumlock:restarts")
@@ -119,5 +119,5 @@ def test_a_holder_keeps_its_key_and_note_while_the_only_server_loads_slowly(repl
             time.sleep(1)  # A new note would have another time.
             restart(*servers)
             assert until(value, 60) == before
-            assert call(servers, "acquire", "r", "--wait", "1s").returncode == 75
+            assert call(servers, "acquire", "r", "--wait", "1s").returncode == 69, "the server is in quarantine"
             assert holder.poll() is None
