@@ -4,8 +4,8 @@ A library's program gets the arguments ROUTE NODES CLIENTS, and trusts the certi
 their renewals. Each client has its own connections, holds a renewed lock with a TTL of 30 s, and takes and releases a free lock once a second.
 The program prints each event with one write: the client's index, nanoseconds of the monotonic clock, and `done`, `failed` or `lost`.
 
-A run fails if quorumlock loses a lock in an outage of up to 8 s on servers that keep their data, or if it recovers too slowly from an outage of 3 s.
-The limit is 2 s plus three times what the servers' core needs to connect each client once.
+A run fails if quorumlock loses a lock in an outage of up to 8 s, or if it recovers too slowly from an outage of 3 s.
+The limit is 2 s plus three times what the servers' core needs to connect each client once. After a restart, it also has the quarantine of 62 s.
 """
 
 import argparse
@@ -33,7 +33,8 @@ from .tls_servers import KEEPS_DATA, Bystander, client_ids, empty_restart, hands
 SHORT_OUTAGE = 3
 SURVIVABLE_OUTAGE = 8  # The goal is that no lock is lost up to this.
 CALM = 11  # Seconds without a failure that end a run. Each lock is renewed within them.
-LONGEST = 40  # A fleet that has not recovered by then has lost its locks.
+LONGEST = 40  # A fleet that has not recovered by then, apart from a quarantine, has lost its locks.
+QUARANTINE = 62  # A restarted server grants no new locks for so many seconds.
 
 Event = Callable[[list[Server]], contextlib.AbstractContextManager[None]]
 
@@ -50,7 +51,7 @@ class Case:
         return f"{self.route}, {self.clients} clients, {self.outage} s"
 
 
-# Independent servers that restart together are quarantined for a minute, whatever the clients do.
+# Independent servers are not restarted together, because a key that a holder restores there has no vote.
 CASES = [Case("one server", 100, 1, [stall, restart]), Case("one server", 300, 1, [stall, restart, empty_restart]),
          Case("one server", 300, 1, [stall], outage=8), Case("one server", 300, 1, [stall], outage=12),
          Case("three servers", 100, 3, [stall]), Case("Sentinel", 100, 4, [stall, restart]), Case("Cluster", 100, 4, [stall, restart])]
@@ -115,14 +116,14 @@ class Fleet:
         user, system = Path(f"/proc/{self._process.pid}/stat").read_text().rpartition(")")[2].split()[11:13]
         return (int(user) + int(system)) / os.sysconf("SC_CLK_TCK")
 
-    def await_recovery(self, back: float) -> tuple[float | None, float]:
+    def await_recovery(self, back: float, longest: float) -> tuple[float | None, float]:
         """Returns how long it took, and cpu_seconds() within a second after it."""
         samples: dict[float, float] = {}
         while True:
             time.sleep(1)
             samples[time.monotonic()] = self.cpu_seconds()
             at = recovered_at(self.events(back), self._clients, back)
-            if time.monotonic() > (back + LONGEST if at is None else at + CALM):
+            if time.monotonic() > (back + longest if at is None else at + CALM):
                 return (None, self.cpu_seconds()) if at is None else (at - back, min(cpu for when, cpu in samples.items() if when >= at))
 
 
@@ -142,13 +143,15 @@ def measure(case: Case, library: str, command: list[str], tls: tuple[Path, Path]
                 time.sleep(case.outage)
                 back = time.monotonic()
             bystander = Bystander(route.primaries[-1], back)
-            recovery, cpu = fleet.await_recovery(back)
+            quarantine = 0 if event is stall else QUARANTINE
+            recovery, cpu = fleet.await_recovery(back, LONGEST + quarantine)
             connections = sum(last - before.get(process, 0) for process, last in client_ids(launcher.servers).items())
             events = fleet.events(begin)
             lost = len({client for client, _, what in events if what == "lost"})
-            yield Outcome(str(case), event.__name__.replace("_", " "), library, recovery, goal if case.outage <= SHORT_OUTAGE else None, connections,
+            yield Outcome(str(case), event.__name__.replace("_", " "), library, recovery,
+                          goal + quarantine if case.outage <= SHORT_OUTAGE else None, connections,
                           sum(what == "failed" for _, _, what in events), lost, bystander.worst_ping(), cpu - cpu_before,
-                          may_lose=event is empty_restart or case.outage > SURVIVABLE_OUTAGE)
+                          may_lose=case.outage > SURVIVABLE_OUTAGE)
             if lost or recovery is None:
                 return  # This fleet is not fit for another event.
 
