@@ -3,7 +3,6 @@
 #include <arpa/inet.h>
 
 #include <algorithm>
-#include <functional>
 #include <map>
 #include <memory>
 #include <span>
@@ -14,30 +13,10 @@
 #include "lib/nodes/redis/connecting/seed_question.h"
 #include "lib/resp/writer.h"
 #include "tools/cli/common/own_loop.h"
+#include "tools/cli/servers/blocking_questions.h"
 
 namespace quorumlock::cli {
 namespace {
-
-using TakeReply = std::function<void(const resp::Value& reply, const nodes::NodeUri& seed)>;
-
-/// Calls `take` with the first reply of a seed, if there is one.
-void ask_a_seed(const nodes::NodeUri& uri, std::string command, Nanos limit, TakeReply take) {
-    struct Events final : nodes::SeedQuestion::Events {
-        bool on_seed_reply(const resp::Value& reply, const nodes::NodeUri& seed) override {
-            take(reply, seed);
-            loop.end();
-            return true;
-        }
-        void on_no_seed(const Cause& /*cause*/) override { loop.end(); }
-        TakeReply take;
-        OwnLoop loop;
-    } events;
-    events.take = std::move(take);
-    if (uri.seeds.empty() || !events.loop.open()) return;
-    nodes::SeedQuestion question(uri, std::move(command), limit, events.loop.env(), events);
-    question.ask();
-    events.loop.run();
-}
 
 /// Empty if the look-up fails.
 std::vector<std::string> addresses_of(const std::string& host, Nanos limit) {

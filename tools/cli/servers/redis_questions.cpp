@@ -56,7 +56,10 @@ std::string odd_scan_text(const resp::Value& reply) {
 std::vector<ClusterPrimary> primaries_in(const resp::Value& reply, const NodeUri& seed,
                                          const NodeUri& cluster) {
     std::map<std::string, SlotRange> last_ranges;
-    for (const SlotRange& range : slot_ranges(reply, seed)) last_ranges[range.owner.text()] = range;
+    for (const SlotRange& range : slot_ranges(reply, seed)) {
+        SlotRange& last = last_ranges[range.owner.text()];
+        if (range.last >= last.last) last = range;
+    }
     std::vector<ClusterPrimary> primaries;
     for (const auto& [place, range] : last_ranges) {
         NodeUri member = cluster;
@@ -65,9 +68,14 @@ std::vector<ClusterPrimary> primaries_in(const resp::Value& reply, const NodeUri
         member.host = range.owner.host;
         member.port = range.owner.port;
         member.label = place;
-        primaries.push_back({std::move(member), tag_of_slot(range.last)});
+        primaries.push_back({std::move(member), tag_of_slot(range.last), range.owner_id});
     }
     return primaries;
+}
+
+std::string server_mark_key(std::string_view prefix, std::string_view id, std::string_view tag) {
+    const std::string key = std::format("{}{}:mark", prefix, kRecordPrefix);
+    return tag.empty() ? key : std::format("{}:{}:{}", key, id, tag);
 }
 
 RedisQuestions::RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, QuestionEvents& events)
@@ -105,7 +113,11 @@ void RedisQuestions::stop() {
 }
 
 void RedisQuestions::ask(std::initializer_list<std::string_view> words) {
-    unsent_.push_back(resp::command(words));
+    ask_encoded(resp::command(words));
+}
+
+void RedisQuestions::ask_encoded(std::string command) {
+    unsent_.push_back(std::move(command));
     ++asked_;
 }
 

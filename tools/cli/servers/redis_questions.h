@@ -28,8 +28,12 @@ std::string odd_scan_text(const resp::Value& reply);
 
 struct ClusterPrimary {
     NodeUri uri;
-    std::string tag;  ///< The hash tag of one of its slots.
+    std::string tag;  ///< The hash tag of its highest slot.
+    std::string id;   ///< Its node id.
 };
+/// The key of a server's mark. The last two are empty outside a cluster. Rule G10.
+std::string server_mark_key(std::string_view prefix, std::string_view id = {},
+                            std::string_view tag = {});
 /// The primaries of `cluster` in the reply of `seed` to slots_question().
 std::vector<ClusterPrimary> primaries_in(const resp::Value& reply, const NodeUri& seed,
                                          const NodeUri& cluster);
@@ -61,6 +65,8 @@ class RedisQuestions final : private SessionEvents,
     /// Connects and logs in. Events come later.
     void start();
     void ask(std::initializer_list<std::string_view> words);
+    /// `command` is RESP.
+    void ask_encoded(std::string command);
     /// Sends the questions that were asked.
     void send();
     /// Ends the connection. No event follows.
