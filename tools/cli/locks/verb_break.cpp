@@ -284,6 +284,10 @@ Result<std::uint64_t> raise_fence(LockService& service, const std::string& resou
     return fence;
 }
 
+bool is_only_node_quarantined(const Error& error) {
+    return error.nodes().size() == 1 && error.nodes().front().kind == CauseClass::quarantined;
+}
+
 int report_result(const Context& context, const BreakFlags& flags, const Target& target,
                   const Broken& broken, const std::optional<std::uint64_t>& fence) {
     if (context.json) {
@@ -356,7 +360,13 @@ int run_break(const Context& context, BreakFlags flags) {
     if (!context.fence) return report_result(context, flags, *target, *broken, std::nullopt);
     const auto fence = raise_fence(*service, flags.resource, settings->service);
     if (fence) return report_result(context, flags, *target, *broken, *fence);
-    (void)report_result(context, flags, *target, *broken, std::nullopt);
+    const int code = report_result(context, flags, *target, *broken, std::nullopt);
+    if (is_only_node_quarantined(fence.error())) {
+        context.notice(
+            "no fencing token was taken, because the server is quarantined; the next holder gets a "
+            "larger one");
+        return code;
+    }
     return context.fail("break", Error(fence.error().code(),
                                        "the lock is broken, but no fencing token could be taken: " +
                                            fence.error().message(),
@@ -380,6 +390,7 @@ void add_break(CLI::App& app, Context& context) {
         "Shows who holds the lock, asks for confirmation, and deletes only this holder's lock.\n"
         "Then it takes a fencing token, which is larger than the holder's: storage that checks\n"
         "these tokens and has seen the new one refuses the old holder's writes.\n"
+        "While your only server is quarantined, the lock is broken without that step.\n"
         "--json prints {\"resource\", \"broken\", \"token\", \"by\", \"votes\", \"remaining_ms\",\n"
         "\"fence\", \"holder\" (if the lock has a new one), \"not_asked\", \"evicted\"}.\n"
         "Exit codes: 1 nothing was deleted (nobody holds the lock, the holder has changed, or you\n"
