@@ -80,6 +80,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     void set_quarantine(std::string_view run_id, Instant until) override {
         node_->set_quarantine(run_id, until);
     }
+    void skip_probation() override { node_->skip_probation(); }
     void update_record(std::span<const nodes::RecordEntry> entries) override {
         node_->update_record(entries);
     }
@@ -162,6 +163,10 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     std::optional<Cause> on_connecting(int index) override { return events_->on_connecting(index); }
     nodes::Admission on_handshake(int index, const nodes::ServerIdentity& server) override {
         return events_->on_handshake(index, server);
+    }
+    nodes::Admission on_loss(int index, std::string_view run_id,
+                             const nodes::ServerLoss& loss) override {
+        return events_->on_loss(index, run_id, loss);
     }
     void on_wake(int index, std::string_view resource) override {
         events_->on_wake(index, resource);
