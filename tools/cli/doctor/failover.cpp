@@ -13,14 +13,10 @@ std::int64_t demanded_replicas(const nodes::RedisFacts& facts) {
     return facts.max_lag.value_or(0) > 0 ? facts.min_replicas.value_or(0) : 0;
 }
 
-bool is_replica(const nodes::RedisFacts& facts) {
-    return facts.field("role") == "slave" || facts.field("role") == "replica";
-}
-
 bool is_out_of_sync(const nodes::RedisFacts& its, const nodes::RedisFacts& primary) {
     const std::string_view history = primary.field("master_replid");
-    return is_replica(its) && (its.field("master_link_status") == "down" ||
-                               (!history.empty() && its.field("master_replid") != history));
+    return its.is_replica() && (its.field("master_link_status") == "down" ||
+                                (!history.empty() && its.field("master_replid") != history));
 }
 
 /// Whether its settings forbid an automatic promotion. A cluster ignores replica-priority.
@@ -52,7 +48,7 @@ class FailoverJudge {
           findings_(findings) {}
 
     void judge() {
-        if (is_replica(facts_) || facts_.refuses_all) return;
+        if (facts_.is_replica() || facts_.refuses_all) return;
         judge_min_replicas(facts_, findings_);
         if (node_.kind == "redis") sentinels();
         const std::vector<Finding> known = findings_;
@@ -201,7 +197,7 @@ class FailoverJudge {
                            "don't promote it; check the node URI, and see that server's log"});
         }
         judge_settings(index_, server, terms_, alone_, all);
-        judge_rights(index_, its, terms_, alone_, all);
+        judge_rights(index_, its, terms_, all);
         judge_certificates(index_, server, terms_, all);
         judge_min_replicas(its, all);
         return all;

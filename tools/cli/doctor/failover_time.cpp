@@ -114,8 +114,9 @@ void judge_failover_time(int index, const DoctorNode& node, const DoctorTerms& t
     std::string advice = quicker_failover_advice(*timeout, survived);
     const std::string longer = longer_ttl_advice(timeout->failover, terms.service.max_ttl);
     advice += (advice.empty() || longer.empty() ? "" : "; or ") + longer;
-    if (terms.service.restart_guard == RestartGuard::strict ||
-        doubts_promotions(terms.service, /*alone=*/count == 1)) {
+    // Only on the only node do holders continue during a quarantine (rule G7).
+    const RestartGuard guard = terms.service.restart_guard;
+    if (guard == RestartGuard::strict || (guard == RestartGuard::automatic && count > 1)) {
         advice =
             "use three independent servers; neither a quicker failover nor a longer TTL helps "
             "here, because the new primary renews no locks during its quarantine";

@@ -76,7 +76,7 @@ void judge_redis(int index, const DoctorNode& node, const DoctorTerms& terms, bo
     }
     judge_server(index, node, terms, alone, findings);
     if (node.kind == "cluster" || node.redis->wrong_mode(node.tls.has_value()).empty()) {
-        judge_rights(index, *node.redis, terms, alone, findings);
+        judge_rights(index, *node.redis, terms, findings);
     }
 }
 
@@ -135,6 +135,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
         judge_failover_time(index, node, terms, nodes.size(), findings);
     }
     judge_set(nodes, terms, findings);
+    judge_quarantines(nodes, terms, findings);
     judge_records(nodes, terms, findings);
     return findings;
 }

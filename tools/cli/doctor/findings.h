@@ -55,7 +55,7 @@ std::vector<Finding> judge(const std::vector<DoctorNode>& nodes, const DoctorTer
 /// (rights.cpp). `alone`: there is no other node.
 void judge_server(int index, const DoctorNode& node, const DoctorTerms& terms, bool alone,
                   std::vector<Finding>& findings);
-void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms, bool alone,
+void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
                   std::vector<Finding>& findings);
 /// Whether no lock was named, and this user may not use the key that doctor has made up instead.
 bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& terms);
@@ -77,12 +77,17 @@ void judge_certificates(int index, const DoctorNode& node, const DoctorTerms& te
 /// Judges all nodes together (set.cpp).
 void judge_set(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
                std::vector<Finding>& findings);
+/// Judges which servers a program would quarantine if it started now (quarantines.cpp).
+void judge_quarantines(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
+                       std::vector<Finding>& findings);
 
 /// Returns true unless a server is known to save its data.
 bool may_lose_records(const std::vector<DoctorNode>& nodes);
 void judge_records(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
                    std::vector<Finding>& findings);
 
+/// "61.6 s", without a sign.
+std::string seconds_text(Nanos time);
 /// "2026-12-31 23:59 UTC".
 std::string date_text(std::chrono::seconds since_1970);
 /// The whole days that are left, rounded down: -1 on the day after it expired.

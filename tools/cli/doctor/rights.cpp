@@ -118,24 +118,29 @@ Finding invented_key_finding(int index, const nodes::RedisFacts& facts, const Do
         first + name_one};
 }
 
-/// A client sees a promotion in INFO, and dates it with a script. If the server refuses any part of
-/// that, the client trusts the promoted server without a warning (rule G10).
-void judge_promotion_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
-                            std::vector<Finding>& findings) {
-    const auto lacks = [&](const std::string& rule, const std::string& said) {
+/// A client reads the server's mark, and replaces it with a script. If the server refuses any part
+/// of that, only the programs that have seen a restart or failover know of it (rule G10).
+void judge_mark_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
+                       std::vector<Finding>& findings) {
+    const auto lacks = [&](const std::string& rule, const char* follows, const std::string& said) {
         if (said.empty()) return;
         findings.push_back({index, "failover", Severity::note,
-                            "lacks " + rule +
-                                ": a program that starts after a failover trusts the new primary "
-                                "at once, and may get a lock that is held (" +
-                                one_line(said) + ")",
+                            "lacks " + rule + follows + " (" + one_line(said) + ")",
                             grant_advice(facts.user, rule, said)});
     };
+    constexpr const char* kUnnoticed =
+        ": a program that starts after a restart or failover may not notice it, and get a lock "
+        "that is held";
     for (const Right right : {Right::info, Right::eval, Right::time, Right::get, Right::set}) {
-        lacks(std::string(nodes::right_name(right)),
+        if (right == Right::time && facts.wall) continue;  // INFO has shown the clock.
+        lacks(std::string(nodes::right_name(right)), kUnnoticed,
               facts.refused[static_cast<std::size_t>(right)]);
     }
-    lacks(key_rule(terms.service.prefix) + "quorumlock:restarts*", facts.promotion_refused);
+    lacks(key_rule(terms.service.prefix) + "quorumlock:restarts*", kUnnoticed, facts.mark_refused);
+    lacks("+client|list",
+          ", which is optional: without it, the quarantine after a failover counts from when the "
+          "first program connects, even if that is hours later",
+          facts.client_list_refused);
 }
 
 }  // namespace
@@ -154,7 +159,7 @@ bool refuses_invented_keys(const nodes::RedisFacts& facts, const DoctorTerms& te
     return terms.questions.resource.empty() && !facts.counter_refused.empty();
 }
 
-void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms, bool alone,
+void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& terms,
                   std::vector<Finding>& findings) {
     const std::size_t before = findings.size();
     const auto lacks = [&](Severity severity, std::string_view what, const std::string& follows,
@@ -234,8 +239,8 @@ void judge_rights(int index, const nodes::RedisFacts& facts, const DoctorTerms& 
         findings.push_back(
             {index, "rights", Severity::ok, "all commands that a client sends are allowed", ""});
     }
-    if (doubts_promotions(terms.service, alone))
-        judge_promotion_rights(index, facts, terms, findings);
+    if (terms.service.restart_guard == RestartGuard::automatic)
+        judge_mark_rights(index, facts, terms, findings);
 }
 
 }  // namespace quorumlock::cli

@@ -163,10 +163,12 @@ class ServerJudge {
         const std::string has =
             "has " + std::to_string(replicas) + (replicas == 1 ? " replica" : " replicas");
         if (!fails_over && !alone_) {
+            const bool is_guarded = terms_.service.restart_guard != RestartGuard::off &&
+                                    !info("master_replid2").empty();
             return say("role", Severity::warning,
-                       has +
-                           ": a failover loses the locks that were not copied yet, and they can "
-                           "get a second holder",
+                       has + ": a failover loses the locks that were not copied yet, " +
+                           (is_guarded ? "so the new primary has no vote during its quarantine"
+                                       : "and they can get a second holder"),
                        "check the fencing token where you write; if it stores only locks, remove "
                        "the replicas");
         }
@@ -213,7 +215,11 @@ class ServerJudge {
                                     ? "an append-only file, appendfsync " + *facts_.appendfsync
                                     : "an append-only file, appendfsync unknown";
         if (aof && facts_.appendfsync == "always") {
-            return say("persistence", Severity::ok, how + ": a restart loses no lock");
+            return say("persistence", Severity::ok,
+                       how + ": a restart loses no lock" +
+                           (terms_.service.restart_guard != RestartGuard::off
+                                ? ", but clients cannot know that, and quarantine it"
+                                : ""));
         }
         if (terms_.service.restart_guard != RestartGuard::off) return quarantine(how);
         say("persistence", known ? Severity::error : Severity::warning,
@@ -246,10 +252,6 @@ class ServerJudge {
                            (strict ? ", and strict refuses this server" : ""),
                        "check the fencing token where you write, or use servers that report it");
         }
-        if (alone_ && !strict) {
-            return say("persistence", Severity::ok,
-                       how + ": a single server has no quarantine (--restart-guard auto)");
-        }
         say("persistence", Severity::ok,
             how + ": after a restart it is quarantined (--restart-guard " +
                 (strict ? "strict" : "auto") + ")");
@@ -263,16 +265,27 @@ class ServerJudge {
                        "may evict held locks",
                        "ask the provider for a server with noeviction; many use volatile-lru");
         }
+        const std::int64_t evicted = count("evicted_keys");
+        const std::string has_evicted =
+            "it has evicted " + std::to_string(evicted) + (evicted == 1 ? " key" : " keys");
         if (policy == "noeviction") {
-            return say("eviction", Severity::ok, "maxmemory-policy noeviction");
+            return say("eviction", evicted > 0 ? Severity::note : Severity::ok,
+                       "maxmemory-policy noeviction" +
+                           (evicted > 0 ? ", but " + has_evicted + " under an earlier one" : ""));
         }
         const bool bounded = count("maxmemory") > 0;
-        say("eviction", bounded ? Severity::error : Severity::warning,
+        // The restart guard refuses these (rule G6).
+        const RestartGuard guard = terms_.service.restart_guard;
+        const bool refused = guard == RestartGuard::strict ||
+                             (guard != RestartGuard::off && bounded && policy == "volatile-ttl");
+        say("eviction", bounded || refused || evicted > 0 ? Severity::error : Severity::warning,
             "maxmemory-policy " + policy + ": " +
                 (bounded                     ? ""
                  : facts_.count("maxmemory") ? "once maxmemory is set, "
                                              : "maxmemory is unknown; if it is set, ") +
-                "a full server evicts held locks",
+                "a full server evicts held locks" +
+                (refused ? ", so the restart guard refuses this server" : "") +
+                (evicted > 0 ? "; " + has_evicted + " already" : ""),
             "if it is also a cache, give the locks another server; otherwise set maxmemory-policy "
             "noeviction, also on its replicas, so that a full server refuses writes");
     }

@@ -9,8 +9,6 @@
 #include "lib/base/bounds.h"
 #include "lib/base/phrases.h"
 #include "lib/protocol/quarantine.h"
-#include "lib/service/long_quarantine_text.h"
-#include "lib/service/restart_advice.h"
 #include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
@@ -27,13 +25,6 @@ constexpr Nanos kWorthAWord = seconds(1);
 constexpr std::string_view kChangeList =
     "; follow \"Add or remove a server\" in the manual, or clients with different lists can hold "
     "the same lock";
-
-std::string seconds_text(Nanos time) {
-    char text[32];
-    std::snprintf(text, sizeof text, "%.1f s",
-                  std::abs(std::chrono::duration<double>(time).count()));
-    return text;
-}
 
 bool is_ip_address(const HostAndPort& place) {
     return cut(place.host, ':').found ||
@@ -80,7 +71,6 @@ class SetJudge {
         kinds();
         clocks();
         drift();
-        quarantines();
     }
 
   private:
@@ -110,41 +100,13 @@ class SetJudge {
         const std::size_t count = nodes_.size();
         const std::string_view kind = nodes_[0].kind;
         const bool has_replicas = facts(0) != nullptr && !facts(0)->replicas().empty();
-        if (count == 1 && (kind == "sentinel" || kind == "cluster" || has_replicas)) {
-            const auto settings = detail::check_options(terms_.service);
-            const auto servers = redis_servers(nodes_);
-            const bool noticed = std::none_of(servers.begin(), servers.end(), [](const auto* each) {
-                return each->redis->field("master_replid2").empty();
-            });
-            const std::string may_fail = what_may_fail(nodes_[0]);
-            if (!noticed) {
-                return say(-1, "size", Severity::note,
-                           may_fail +
-                               "; whether it has is unknown to clients, so a lock "
-                               "can then have two holders for up to its TTL",
-                           "use three independent servers" + std::string(kChangeList));
-            }
-            if (settings && terms_.service.restart_guard == RestartGuard::strict) {
-                const Nanos span =
-                    protocol::quarantine_span(terms_.service.max_ttl, settings->drift_ppm) +
-                    kCutOffPrimaryGrants;
-                return say(
-                    -1, "size", Severity::note,
-                    may_fail + "; after that, no lock can be taken or renewed for " +
-                        seconds_text(span),
-                    "to go on at once, use three independent servers" + std::string(kChangeList));
-            }
-            return say(-1, "size", Severity::note,
-                       may_fail + "; after that, a lock can have two holders for up to its ttl",
-                       "check the fencing token where you write, or use --restart-guard strict, "
-                       "with which running jobs lose their locks in a failover");
-        }
+        if (count == 1 && (kind == "sentinel" || kind == "cluster" || has_replicas))
+            return only_primary();
         if (count == 1) {
             return say(
                 -1, "size", Severity::note, "one node: when it is down, no lock can be taken",
                 "three nodes survive the loss of one, five of two" + std::string(kChangeList));
         }
-        failovers();
         if (count % 2 == 0) {
             return say(-1, "size", Severity::warning,
                        std::to_string(count) + " nodes survive the loss of " +
@@ -157,18 +119,38 @@ class SetJudge {
                 std::to_string(count - quorum_of(count)));
     }
 
-    /// Replicas behind a plain endpoint have a warning of their own.
-    void failovers() {
-        const auto fails_over = [](const DoctorNode& node) {
-            return node.kind == "sentinel" || node.kind == "cluster";
+    /// What a failover of the only node costs.
+    void only_primary() {
+        const auto note = [this](const std::string& follows, std::string advice) {
+            say(-1, "size", Severity::note, what_may_fail(nodes_[0]) + follows, std::move(advice));
         };
-        if (terms_.service.restart_guard != RestartGuard::automatic) return;
-        if (std::ranges::none_of(nodes_, fails_over)) return;
-        say(-1, "failover", Severity::note,
-            "a failover can lose a lock. A program that starts afterwards gets that lock, unless "
-            "a server that has not failed over still has it and replies in time",
-            "check the fencing token where you write, or use --restart-guard strict, with which "
-            "no lock can be taken for a while after a majority has failed over");
+        const std::string use_three = "use three independent servers" + std::string(kChangeList);
+        const auto hides = [](const auto* each) {
+            return each->redis->field("master_replid2").empty();
+        };
+        if (std::ranges::any_of(redis_servers(nodes_), hides)) {
+            return note(
+                "; whether it has is unknown to clients, so a lock can then have two holders for "
+                "up to its TTL",
+                use_three);
+        }
+        const auto settings = detail::check_options(terms_.service);
+        if (!settings || terms_.service.restart_guard == RestartGuard::off) {
+            return note("; after that, a lock can have two holders for up to its TTL",
+                        "check the fencing token where you write, or use --restart-guard auto");
+        }
+        const std::string span =
+            seconds_text(protocol::quarantine_span(terms_.service.max_ttl, settings->drift_ppm) +
+                         kCutOffPrimaryGrants);
+        if (terms_.service.restart_guard == RestartGuard::strict) {
+            return note("; after that, no lock can be taken or renewed for " + span,
+                        "to go on at once, " + use_three);
+        }
+        note("; after that, running jobs keep their locks, but the new primary grants none for " +
+                 span,
+             "after a planned failover, run quorumlock nodes --end-quarantine; to go on at once "
+             "after any failure, " +
+                 use_three);
     }
 
     void duplicates() {
@@ -377,92 +359,6 @@ class SetJudge {
         }
     }
 
-    std::string why_so_long(const protocol::Quarantines& all, std::size_t node, Instant now) const {
-        if (!all.is_lengthened(static_cast<int>(node), now)) return "";
-        return detail::long_quarantine_text(terms_.service);
-    }
-
-    /// Rule G1, as it applies to a service that is opened now.
-    void quarantines() {
-        const auto settings = detail::check_options(terms_.service);
-        if (!settings || terms_.service.restart_guard == RestartGuard::off) return;
-        const Nanos span = protocol::quarantine_span(terms_.service.max_ttl, settings->drift_ppm);
-        protocol::Quarantines quarantines(terms_.service.restart_guard, span,
-                                          static_cast<int>(nodes_.size()));
-        std::vector<Nanos> left(nodes_.size(), Nanos{0});
-        Instant asked{};
-        for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            if (facts(i) == nullptr) continue;
-            const auto up = facts(i)->uptime_s();
-            nodes::ServerIdentity server;
-            const Instant now = facts(i)->asked;
-            server.run_id = facts(i)->run_id();
-            server.record = facts(i)->record;
-            if (up) server.started = now - clamped<seconds>(*up);
-            left[i] =
-                quarantines.on_handshake(static_cast<int>(i), server, now).quarantined_until - now;
-            if (quarantines.trusts_holders()) left[i] = Nanos{0};
-            asked = std::max(asked, now);
-        }
-        (void)quarantines.decide_first_start(asked);
-        NodeSet young;
-        for (const auto& change : quarantines.review(asked)) {
-            left[static_cast<std::size_t>(change.node)] = change.until - asked;
-        }
-        for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            const auto up = facts(i) != nullptr ? facts(i)->uptime_s() : std::nullopt;
-            const bool is_new = up && clamped<seconds>(*up) < span && left[i] <= Nanos{0};
-            if (is_new && !quarantines.trusts_holders()) young.add(static_cast<int>(i));
-        }
-        std::vector<Nanos> waits;
-        for (std::size_t i = 0; i < nodes_.size(); ++i) {
-            if (left[i] <= Nanos{0}) continue;
-            waits.push_back(left[i]);
-            say(static_cast<int>(i), "guard", Severity::warning,
-                "started recently, and may have lost its locks: it grants no new ones for " +
-                    seconds_text(left[i]) + " more" + why_so_long(quarantines, i, asked),
-                "wait, and restart no other server before that");
-        }
-        if (!waits.empty()) young.clear();
-        if (!young.empty() && terms_.for_trials) {
-            return say(-1, "guard", Severity::ok, "quorumlock cluster up has just started them");
-        }
-        if (!young.empty()) {
-            return say(
-                -1, "guard", Severity::note,
-                "all servers started less than " + seconds_text(span) +
-                    " ago: they count as new, and grant locks at once",
-                "if they restarted while locks were held, start no jobs for " + seconds_text(span));
-        }
-        if (waits.empty()) return no_quarantine(span);
-        const std::size_t others = nodes_.size() - waits.size(), needed = quorum_of(nodes_.size());
-        if (others >= needed) return;
-        std::sort(waits.begin(), waits.end());
-        say(-1, "guard", Severity::error,
-            "no lock can be taken for " + seconds_text(waits[needed - others - 1]) +
-                ", because most servers started recently",
-            "wait; to grant locks at once, add --restart-guard off for this time only, if no lock "
-            "was held before" +
-                (quarantines.follows_restart(asked)
-                     ? detail::restart_advice_text(nodes_.size(), quarantines.mode())
-                     : ""));
-    }
-
-    /// Says that no server is young only if each of them has reported its age.
-    void no_quarantine(Nanos span) {
-        for (const DoctorNode* server : redis_servers(nodes_)) {
-            const auto up = server->redis->uptime_s();
-            if (up && clamped<seconds>(*up) >= span) continue;
-            if (up && server->kind != "cluster") continue;
-            return say(-1, "guard", Severity::note,
-                       up ? one_line(server->label) + " started recently"
-                          : "whether " + one_line(server->label) +
-                                " has just started is unknown: it does not report its uptime");
-        }
-        if (redis_servers(nodes_).empty()) return;
-        say(-1, "guard", Severity::ok, "no server has just started");
-    }
-
     static constexpr const char* kSetClocks =
         "synchronize the clocks by NTP, but don't step a server's clock while it has locks: they "
         "would expire early";
@@ -473,6 +369,13 @@ class SetJudge {
 };
 
 }  // namespace
+
+std::string seconds_text(Nanos time) {
+    char text[32];
+    std::snprintf(text, sizeof text, "%.1f s",
+                  std::abs(std::chrono::duration<double>(time).count()));
+    return text;
+}
 
 void judge_set(const std::vector<DoctorNode>& nodes, const DoctorTerms& terms,
                std::vector<Finding>& findings) {

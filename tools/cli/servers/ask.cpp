@@ -137,6 +137,7 @@ class Checkups final : private nodes::CheckupEvents {
             const auto primaries = nodes::primaries_in(reply, seed, uri);
             for (const nodes::ClusterPrimary& primary : primaries) {
                 options.tag = primary.tag;
+                options.node_id = primary.id;
                 members.push_back(checkups.all_.size());
                 checkups.start(primary.uri, options);
             }
@@ -200,8 +201,11 @@ struct Other {
     Operation<std::vector<NodeInfo>> asked;
 };
 
-Result<Other> ask_other(std::size_t index, const std::string& uri, const ServiceOptions& options) {
-    auto service = LockService::open({uri}, options);
+Result<Other> ask_other(std::size_t index, const std::string& uri, ServiceOptions options,
+                        bool is_cluster) {
+    // A guarded service would write the members' marks. The checkups only read them.
+    if (is_cluster) options.restart_guard = RestartGuard::off;
+    auto service = LockService::open({uri}, std::move(options));
     if (!service) return std::move(service).error();
     auto asked = service->nodes();
     return Other{index, std::move(*service), std::move(asked)};
@@ -225,7 +229,7 @@ nodes::CheckupOptions options_for(const Settings& settings, const DoctorQuestion
     options.scan_pattern = questions.scan_pattern;
     options.scan_limit = questions.scan_limit;
     options.scan_max_ttl = limits::kMaxTtl;
-    options.promotion_key = doubts_promotions(service, /*alone=*/settings.nodes.size() == 1);
+    options.reads_mark = service.restart_guard != RestartGuard::off;
     return options;
 }
 
@@ -265,7 +269,7 @@ Result<std::vector<DoctorNode>> ask_all(const Settings& settings,
             clusters.push_back(i);
         }
         if (kind != "redis" && kind != "sentinel") {
-            auto other = ask_other(i, settings.nodes[i], settings.service);
+            auto other = ask_other(i, settings.nodes[i], settings.service, kind == "cluster");
             if (!other) return std::move(other).error();
             others.push_back(std::move(*other));
             continue;

@@ -80,12 +80,6 @@ struct DoctorNode {
     bool answered() const;
 };
 
-/// Whether a program that starts after a failover doubts the new primary (rule G10). `alone`: there
-/// is no other node.
-inline bool doubts_promotions(const ServiceOptions& service, bool alone) {
-    return !alone && service.restart_guard == RestartGuard::automatic;
-}
-
 /// In the order of the URIs. Errors: invalid_argument and unsupported for the URIs and options,
 /// before anything is sent; no_quorum if this process cannot open an event loop.
 Result<std::vector<DoctorNode>> ask_all(const Settings& settings, const DoctorQuestions& questions);

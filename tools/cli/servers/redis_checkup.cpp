@@ -132,7 +132,7 @@ void RedisCheckup::on_connected() {
     facts_.asked = env_.now();
     ask_first();
     ask_rights();
-    if (options_.promotion_key) ask_promotion_key();
+    if (options_.reads_mark) ask_mark();
     questions_.send();
 }
 
@@ -157,8 +157,8 @@ void RedisCheckup::ask_first() {
         ask({Part::node_timeout}, {"CONFIG", "GET", "cluster-node-timeout"});
     }
     ask({Part::sentinels}, {"PUBSUB", "NUMSUB", "__sentinel__:hello"});
-    if (options_.tag.empty())
-        ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix)});
+    const std::string tag = options_.tag.empty() ? "" : ":" + options_.tag;
+    ask({Part::record}, {"GET", options_.prefix + std::string(kRecordPrefix) + tag});
     // Scripts come after the reads, because a pause of writes stops them too.
     if (selects) ask({Part::select_in_script}, {"EVAL", kSelectScript, "0", "-", database.view()});
 }
@@ -221,19 +221,27 @@ void RedisCheckup::ask_rights() {
     }
 }
 
-/// Uses the key as the script that dates a promotion does, but writes nothing (rule G10). A server
-/// that refuses one of these commands still checks the key in the others.
-void RedisCheckup::ask_promotion_key() {
-    const std::string key = options_.prefix + std::string(kRecordPrefix) + ":mark" +
-                            (options_.tag.empty() ? "" : ":" + options_.tag);
-    ask({Part::promotion}, {"GET", key});
-    ask({Part::promotion}, {"SET", key, "", "NX", "XX"});
-    ask({Part::promotion}, {"EVAL", "return 1", "1", key});
+/// Uses the key as a client does, but writes nothing (rule G10). A server that refuses one of these
+/// commands still checks the key in the others.
+void RedisCheckup::ask_mark() {
+    const std::string key = server_mark_key(options_.prefix, options_.node_id, options_.tag);
+    ask({Part::mark}, {"GET", key});
+    ask({Part::mark_right}, {"SET", key, "", "NX", "XX"});
+    ask({Part::mark_right}, {"EVAL", "return 1", "1", key});
+    ask({Part::served}, {"EVALSHA", kProbationSha, "0", key});
+}
+
+/// Whether and when it was promoted. A replica needs the permission after its own promotion.
+void RedisCheckup::ask_history() {
+    if (facts_.has_history()) ask({Part::statistics}, {"INFO", "stats", "commandstats"});
+    if (facts_.is_replica() || facts_.count("connected_slaves") > 0)
+        ask({Part::replicas}, {"CLIENT", "LIST", "TYPE", "replica"});
 }
 
 /// Asks only what is still unknown, because each refusal adds to the server's ACL LOG.
 void RedisCheckup::ask_last() {
     if (facts_.user.empty()) ask({Part::user}, {"ACL", "WHOAMI"});
+    if (options_.reads_mark) ask_history();
     // This lists a renamed command by its original name. A user without PUBSUB would be refused.
     if (facts_.config_unknown && facts_.sentinels && facts_.field("role") == "slave")
         ask({Part::config_name}, {"COMMAND", "LIST", "FILTERBY", "PATTERN", "config"});
@@ -265,6 +273,16 @@ namespace {
 bool is_unknown_setting(std::string_view error) {
     return error.starts_with("ERR Unknown option") ||
            error.starts_with("ERR Unsupported CONFIG parameter");
+}
+
+/// Takes the reply to CLIENT LIST.
+Nanos oldest_age_in(std::string_view clients) {
+    std::uint32_t oldest = 0;
+    for (const std::string_view word : split(clients, ' ')) {
+        if (const Cut pair = cut(word, '='); pair.before == "age")
+            oldest = std::max(oldest, parse_number<std::uint32_t>(pair.after).value_or(0));
+    }
+    return std::chrono::seconds(oldest);
 }
 
 /// Takes the reply to an INSPECT. Returns true if the key is not a lock.
@@ -339,10 +357,12 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
         case Part::record_write:
             if (denied_by(reply.text) == Denied::key) facts_.record_refused = one_line(reply.text);
             break;
-        case Part::promotion:
-            if (denied_by(reply.text) == Denied::key)
-                facts_.promotion_refused = one_line(reply.text);
-            break;
+        case Part::mark:
+        case Part::mark_right:
+        case Part::served:
+        case Part::statistics:
+        case Part::replicas:
+            return take_mark(question.part, reply);
         case Part::holder:
             facts_.resource_foreign = shows_foreign_key(reply);
             break;
@@ -397,7 +417,10 @@ void RedisCheckup::take_min_replicas(const resp::Value& reply) {
 
 void RedisCheckup::take_right(Right right, const resp::Value& reply) {
     if (reply.type != resp::Type::error) {
-        if (right == Right::info) facts_.info = std::string(reply.text);
+        if (right != Right::info) return;
+        facts_.info = std::string(reply.text);
+        facts_.wall =
+            facts_.count("server_time_usec").transform(clamped<std::chrono::microseconds>);
         return;
     }
     if (right == Right::getex && is_before_6_2(facts_.field("redis_version"))) return;
@@ -459,8 +482,29 @@ void RedisCheckup::take_clock(const resp::Value& reply) {
     const std::optional<Nanos> shown = shown_time(reply);
     if (!shown) return;
     const ClockSample sample{*shown - (wall - trip / 2), trip / 2, now - trip / 2};
+    // The INFO of Redis 6.0 lacks the clock.
+    if (!facts_.wall && is_before_6_2(facts_.field("redis_version")))
+        facts_.wall = *shown - (sample.at - facts_.asked);
     auto& kept = clock_looks_ <= kLooks ? facts_.first_clock : facts_.last_clock;
     if (!kept || sample.off < kept->off) kept = sample;
+}
+
+void RedisCheckup::take_mark(Part part, const resp::Value& reply) {
+    const bool is_text = reply.type == resp::Type::string;
+    if (part == Part::served) {
+        facts_.has_served_probation = is_text;
+    } else if (part == Part::statistics) {
+        facts_.never_replicated = never_replicated(reply.text);
+    } else if (part == Part::replicas && is_text) {
+        facts_.oldest_replica = oldest_age_in(reply.text);
+    } else if (part == Part::replicas) {
+        facts_.client_list_refused = one_line(reply.text.substr(0, reply.text.find(", with args")));
+    } else if (reply.type == resp::Type::error && denied_by(reply.text) == Denied::key) {
+        facts_.mark_refused = one_line(reply.text);
+        facts_.mark.reset();
+    } else if (part == Part::mark && (is_text || reply.type == resp::Type::nil)) {
+        facts_.mark = reply.text;
+    }
 }
 
 void RedisCheckup::take_record(std::string_view value) {

@@ -32,7 +32,8 @@ struct CheckupOptions {
     std::size_t scan_limit = 0;         ///< About how many keys to check at most.
     Nanos scan_max_ttl = Nanos::max();  ///< Keys that live longer count as odd too.
     std::string prefix;                 ///< In front of `resource`, `scan_pattern` and all keys.
-    bool promotion_key = false;  ///< Checks the rights on the key with the date of a promotion.
+    bool reads_mark = false;  ///< Also asks all that a client needs to judge the server's mark.
+    std::string node_id;      ///< In a cluster.
 };
 
 class CheckupEvents {
@@ -84,7 +85,11 @@ class RedisCheckup final : private QuestionEvents {
         sentinels,
         record,
         record_write,
-        promotion,
+        mark,
+        mark_right,
+        served,
+        statistics,
+        replicas,
         clock,
         scan,
         pttl,
@@ -101,13 +106,15 @@ class RedisCheckup final : private QuestionEvents {
     void ask(Question question, std::initializer_list<std::string_view> words);
     void ask_first();
     void ask_rights();
-    void ask_promotion_key();
+    void ask_mark();
+    void ask_history();
     void ask_last();
     void ask_clock();
     void ask_scan();
     void take_user(std::string_view error);
     void take_right(Right right, const resp::Value& reply);
     void take_min_replicas(const resp::Value& reply);
+    void take_mark(Part part, const resp::Value& reply);
     void take_record(std::string_view value);
     void take_keys(const resp::Value& reply);
     void take_clock(const resp::Value& reply);

@@ -2,7 +2,9 @@
 
 #include <algorithm>
 
+#include "lib/base/bounds.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/connecting/kept_mark.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_commands.h"
 
@@ -74,6 +76,47 @@ std::optional<bool> RedisFacts::saves_data() const {
 std::string RedisFacts::wrong_mode(bool tls) const { return nodes::wrong_mode(info, tls); }
 
 bool RedisFacts::too_old() const { return !new_enough(field("redis_version")); }
+
+bool RedisFacts::is_replica() const { return is_replica_now(info); }
+
+bool RedisFacts::has_history() const { return was_replica(info); }
+
+namespace {
+
+protocol::ServerData data_of(const RedisFacts& facts) {
+    return {std::string(facts.run_id()),
+            std::string(facts.has_history() ? facts.field("master_replid") : "")};
+}
+
+}  // namespace
+
+std::optional<protocol::ServerMark> RedisFacts::own_mark() const {
+    auto stored = protocol::ServerMark::parse(mark.value_or(""));
+    return stored && data_of(*this).is_named_in(stored->server) ? stored : std::nullopt;
+}
+
+std::optional<protocol::ServerMark> RedisFacts::expected_mark(Nanos span) const {
+    const auto up = uptime_s();
+    if (!mark || !wall || !up || run_id().empty() || is_replica()) return std::nullopt;
+    // A history that comes from a file is not a promotion (rule G8).
+    const bool has_only_restarted =
+        never_replicated && count("repl_backlog_first_byte_offset") == count("second_repl_offset");
+    const protocol::Sighting seen{
+        .server = data_of(*this),
+        .now = *wall,
+        .started = *wall - clamped<std::chrono::seconds>(*up),
+        .span = span,
+        .was_replica = has_history() && !has_only_restarted,
+        .has_served = has_served_probation,
+        .replicas = protocol::Sighting::Replicas{!client_list_refused.empty(), oldest_replica}};
+    return protocol::next_mark(protocol::ServerMark::parse(*mark), std::nullopt, seen).mark;
+}
+
+std::optional<ServerLoss> RedisFacts::expected_loss(Nanos span) const {
+    const auto expected = expected_mark(span);
+    if (!expected || !wall) return std::nullopt;
+    return loss_in(*expected, asked - std::max(*wall - expected->since, Nanos{0}));
+}
 
 std::string counter_of(std::string_view resource) { return counter_key(resource); }
 std::string writer_of(std::string_view resource) { return writer_key(resource); }

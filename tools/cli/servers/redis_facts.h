@@ -16,6 +16,7 @@
 #include <quorumlock/time.h>
 
 #include "lib/env/tls.h"
+#include "lib/protocol/server_mark.h"
 
 namespace quorumlock::nodes {
 
@@ -112,16 +113,17 @@ struct RedisFacts {
     std::array<std::string, kRights> refused;
     /// Why the counters' keys are refused. With CheckupOptions::resource: the key of its counter.
     std::string counter_refused;
-    std::string channel_refused;     ///< The same for the channel of the wake-ups.
-    std::string resource_refused;    ///< The same for CheckupOptions::resource.
-    std::string place_refused;       ///< The same for the places of a semaphore of that name.
-    std::string place_note_refused;  ///< The same for the notes of their holders.
-    std::string line_refused;        ///< The same for the line of its waiters, or of any lock.
-    std::string record_refused;      ///< The same for the restart records, if no lock is named.
-    std::string promotion_refused;   ///< The same for CheckupOptions::promotion_key.
-    std::string select_refused;      ///< The same for the URI's database.
-    Cause scripts_refused;           ///< The error of a server without Lua.
-    Cause writes_refused;            ///< OOM, MISCONF and the like: no lock is granted.
+    std::string channel_refused;      ///< The same for the channel of the wake-ups.
+    std::string resource_refused;     ///< The same for CheckupOptions::resource.
+    std::string place_refused;        ///< The same for the places of a semaphore of that name.
+    std::string place_note_refused;   ///< The same for the notes of their holders.
+    std::string line_refused;         ///< The same for the line of its waiters, or of any lock.
+    std::string record_refused;       ///< The same for the restart records, if no lock is named.
+    std::string mark_refused;         ///< The same for the server's mark.
+    std::string client_list_refused;  ///< The same for CLIENT LIST, which needs no key.
+    std::string select_refused;       ///< The same for the URI's database.
+    Cause scripts_refused;            ///< The error of a server without Lua.
+    Cause writes_refused;             ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
     bool refuses_all = false;
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
@@ -134,6 +136,11 @@ struct RedisFacts {
     std::string scan_refused;
     std::vector<OddKey> odd_keys;
     std::vector<RecordEntry> record;  ///< The restart record.
+    std::optional<std::string> mark;  ///< The text of its mark. Empty: none. nullopt: not read.
+    std::optional<Nanos> wall;        ///< Its clock at `asked`, since 1970.
+    Nanos oldest_replica{0};          ///< The age of that connection.
+    bool has_served_probation = false;
+    bool never_replicated = false;  ///< Its statistics show that it was never a replica.
     std::size_t primaries = 0;  ///< How many were seen behind its name or address. 0: not known.
     /// Behind a proxy: the run_ids of the servers that scripts for various keys have reached.
     std::set<std::string> shards;
@@ -154,6 +161,16 @@ struct RedisFacts {
     std::string wrong_mode(bool tls) const;
     bool too_old() const;
     bool behind_proxy() const;
+    bool is_replica() const;
+    /// It was a replica, or has loaded the file of a server that took part in replication.
+    bool has_history() const;
+    /// nullopt if its mark is missing, or names another process or history.
+    std::optional<protocol::ServerMark> own_mark() const;
+    /// The mark that a program would leave if it started now. nullopt: it would use none. `span`:
+    /// the length of a quarantine after a restart.
+    std::optional<protocol::ServerMark> expected_mark(Nanos span) const;
+    /// What that mark says, by this machine's clock.
+    std::optional<ServerLoss> expected_loss(Nanos span) const;
 };
 
 /// The key of the fencing counter of `resource`.
