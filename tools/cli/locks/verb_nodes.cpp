@@ -20,12 +20,13 @@
 
 #include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
+#include "lib/protocol/server_mark.h"
 #include "lib/service/handles/service_state.h"
-#include "tools/cli/cluster/server.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
 #include "tools/cli/jobs/records.h"
+#include "tools/cli/locks/end_quarantine.h"
 #include "tools/cli/locks/missing_locks.h"
 #include "tools/cli/locks/node_text.h"
 #include "tools/cli/locks/unfit_nodes.h"
@@ -43,9 +44,11 @@ using std::chrono::steady_clock;
 struct NodesFlags {
     bool wait_ready = false;
     std::string timeout = "5m";
+    bool end_quarantine = false;
+    FormerPrimaryFlags former;
 };
 
-/// Collects notices of the service, e.g. that it treats young servers as a first start.
+/// Collects notices of the service, e.g. that a server may evict locks.
 class Notices final : public Observer {
   public:
     void on_notice(const NoticeEvent& event) override {
@@ -239,10 +242,24 @@ std::set<Reason> print_new_reasons(const Context& context, Awaited awaited,
     return reasons;
 }
 
+/// A server on probation has answered, but has no vote yet. It must not count as one that has
+/// failed, because those get much more time to receive their locks again.
+void await_probations(LockService& service, steady_clock::time_point last) {
+    const auto may_be_on_probation = [](const NodeInfo& node) {
+        return !is_connected(node) && !node.version.empty();
+    };
+    last = std::min(last, steady_clock::now() + protocol::kProbation + seconds(1));
+    for (; steady_clock::now() < last; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
+        const auto nodes = service.nodes().get();
+        if (!nodes || std::ranges::none_of(*nodes, may_be_on_probation)) return;
+    }
+}
+
 Result<std::vector<NodeInfo>> wait_ready(const Context& context, LockService& service,
                                          RestartWait restart, Nanos timeout,
                                          std::vector<std::string>& remarks) {
     const auto last = steady_clock::now() + timeout;
+    await_probations(service, last);
     for (std::set<Reason> reasons;;) {
         auto nodes = service.nodes().get();
         if (!nodes) return nodes;
@@ -348,6 +365,7 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
 }
 
 int run_nodes(const Context& context, const NodesFlags& flags) {
+    if (flags.end_quarantine) return end_quarantine(context, flags.former);
     const auto notices = std::make_shared<Notices>();
     std::vector<std::string> remarks;
     auto nodes = ask_nodes(context, flags, notices, remarks);
@@ -401,13 +419,31 @@ void add_nodes(CLI::App& app, Context& context) {
     verb->add_option("--timeout", flags->timeout, "with --wait-ready: how long to wait")
         ->capture_default_str()
         ->needs(wait);
+    CLI::Option* end = verb->add_flag("--end-quarantine", flags->end_quarantine,
+                                      "state that a planned restart or failover of this one node "
+                                      "has lost nothing, so that it grants locks again")
+                           ->excludes(wait);
+    CLI::Option* former =
+        verb->add_option("--former-primary", flags->former.places,
+                         "with --end-quarantine: the primary before the failover; give it once for "
+                         "each shard [found among the replicas]")
+            ->type_name("HOST:PORT")
+            ->allow_extra_args(false)
+            ->needs(end);
+    verb->add_flag("--skip-former-primary", flags->former.skip,
+                   "with --end-quarantine: don't ask the former primary; if it still grants locks, "
+                   "or had more data, a lock can get two holders")
+        ->needs(end)
+        ->excludes(former);
     verb->footer(
         "Prints a table, or one JSON object with --json.\n"
         "A node is ready if it is connected, is a primary and is not quarantined. If it still\n"
         "refuses locks, only CAUSE shows that. To monitor whether locks work, use doctor.\n"
         "--wait-ready also copies the records of jobs to servers that have lost them.\n"
         "It also waits while a minority has the key of a long lock that nobody holds.\n"
-        "Exit codes: 0 all nodes are ready; 1 some are not; 69 no quorum is ready.");
+        "Exit codes: 0 all nodes are ready; 1 some are not; 69 no quorum is ready.\n"
+        "--end-quarantine takes 2 s. It refuses with exit code 1 if no quarantine runs, if there\n"
+        "is a sign of a loss, or unless the former primary now replicates the new one.");
     set_action(*verb, context, [&context, flags] { return run_nodes(context, *flags); });
 }
 
