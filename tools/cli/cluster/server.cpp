@@ -130,6 +130,8 @@ int ClusterServer::port() const {
     return port;
 }
 
+bool ClusterServer::was_started() const { return ::access(file(".log").c_str(), F_OK) == 0; }
+
 pid_t ClusterServer::pid() const {
     const Descriptor socket = connect_to(file(".sock"));
     if (socket.get() < 0) {

@@ -22,6 +22,8 @@ class ClusterServer {
     int port() const;
     /// The process that listens on the socket. 0: none; -1: its id is not known.
     pid_t pid() const;
+    /// Returns true from start() until stop(), even after a crash.
+    bool was_started() const;
     /// Also false for a frozen server, after 1 s.
     bool answers_ping() const;
 

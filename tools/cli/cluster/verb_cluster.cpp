@@ -7,6 +7,7 @@
 #include <CLI/CLI.hpp>
 #include <algorithm>
 #include <cerrno>
+#include <chrono>
 #include <cstdlib>
 #include <cstring>
 #include <filesystem>
@@ -21,6 +22,7 @@
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/signals.h"
+#include "tools/cli/servers/server_marks.h"
 #include "tools/cli/verbs.h"
 
 namespace quorumlock::cli {
@@ -173,12 +175,15 @@ int run_up(const Context& context, const ClusterFlags& flags) {
         ClusterServer& server = servers.emplace_back(dir->path, number);
         const int port = flags.port > 0 ? flags.port + number - 1 : server.port();
         Result<void> result;
+        // One that returns without its data keeps its probation, because it may have had holders.
+        const bool is_new = !server.was_started();
         const bool frozen = server.pid() != 0 && !server.answers_ping();
         if (auto ended = frozen ? server.stop() : Result<bool>(false); !ended.has_value()) {
             result = ended.error();
         } else if (server.pid() == 0) {
             result = server.start(port);
             started.push_back(server);
+            if (result && is_new) end_probation(server.uri(), std::chrono::seconds(10));
         } else if (server.port() != port) {
             result = Error(Errc::invalid_argument,
                            server.uri() + " runs already, without port " + std::to_string(port) +

@@ -10,32 +10,28 @@
 
 #include <quorumlock/observer.h>
 
-#include "tools/cli/cluster/server.h"
 #include "tools/cli/servers/uris.h"
 
 namespace quorumlock::cli {
 
 struct Warnings::State {
-    State(const Context& to, std::vector<std::string> uris) : context(to), nodes(std::move(uris)) {}
+    explicit State(const Context& to) : context(to) {}
 
     /// The mutex is held.
     void print() {
         if (!shown || waiting.empty()) return;
-        // The servers of `cluster up` are always new, and nobody relies on their locks.
-        if (are_for_trials(nodes)) waiting.clear();
         for (const std::string& text : std::exchange(waiting, {}))
             context.notice("warning: " + text);
     }
 
     const Context& context;
-    const std::vector<std::string> nodes;
     std::mutex mutex;
     std::vector<std::string> waiting;
     bool shown = false;
 };
 
 Warnings::Warnings(const Context& context, Settings& settings, bool quiet)
-    : state_(std::make_shared<State>(context, settings.nodes)) {
+    : state_(std::make_shared<State>(context)) {
     if (quiet) return;
     if (std::ranges::any_of(settings.nodes, [](auto& uri) { return uri.starts_with("memory:"); })) {
         state_->waiting.emplace_back(
