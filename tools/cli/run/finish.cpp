@@ -13,6 +13,7 @@
 
 #include <quorumlock/token.h>
 
+#include "lib/base/error_parts.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
@@ -56,7 +57,11 @@ CommandLocks::Released CommandLocks::release(bool keep) {
                                  BootClock::now() >= locks_[i].validity_end();
         if (has_expired && ends_[i].verdict({})) released = {};
         const Result<void> verdict = ends_[i].verdict(released);
-        if (!verdict && !all.loss) all.loss = released ? verdict.error() : released.error();
+        if (!verdict && !all.loss) {
+            all.loss =
+                detail::noting_evictions(released ? verdict.error() : released.error(),
+                                         detail::ErrorParts::of(verdict.error()).met_evictions);
+        }
         if (!released && !all.failure) all.failure = released.error();
     }
     return all;

@@ -3,6 +3,7 @@
 
 #include <CLI/CLI.hpp>
 
+#include <algorithm>
 #include <memory>
 #include <optional>
 #include <string>
@@ -10,7 +11,9 @@
 #include <utility>
 #include <vector>
 
+#include "lib/base/error_parts.h"
 #include "lib/env/accepted_passwords.h"
+#include "lib/service/handles/service_ref.h"
 #include "lib/service/handles/service_state.h"
 #include "tools/cli/common/number_option.h"
 #include "tools/cli/common/warnings.h"
@@ -99,7 +102,10 @@ Ending supervise(const Context& context, const RunPlan& plan, const RunFlags& fl
                  auto reports = servers_know ? ask_servers(term.service, term.locks)
                                              : std::vector<NodeReport>{};
                  term.refusals.add_to(reports);
-                 warn(context, Error(Errc::lost, why, std::move(reports)), kLost);
+                 const Error error(Errc::lost, why, std::move(reports));
+                 const bool evicts =
+                     std::ranges::any_of(term.locks, detail::ServiceRef::met_evictions);
+                 warn(context, detail::noting_evictions(error, evicts), kLost);
              },
          // Also with --quiet: without it nobody learns why the job never runs again.
          .on_notice = [&](const std::string& news) { context.notice(news); },
@@ -225,8 +231,8 @@ void add_run(CLI::App& app, Context& context) {
     add_options(*verb, *flags,
                 "the lock's time to live, renewed while the command runs, 10ms..24h [30s]");
     verb->add_option("--wait", flags->wait,
-                     "how long to wait while another holder has the lock, or forever [0; with "
-                     "--once-per: the period]")
+                     "how long to wait while another holder has the lock, or forever [only for a "
+                     "quarantine, up to 2m; with --once-per: the period]")
         ->type_name("DURATION");
     verb->add_option("--slots", flags->slots,
                      "let N run at a time, 1..1000; give the same N on all machines")
