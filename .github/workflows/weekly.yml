@@ -44,9 +44,16 @@ jobs:
             minutes: 260
           - name: maintenance
             command: >-
-              tools/histories --parallel 3 30 cluster sentinel endpoint &&
-              tools/histories --parallel 3 --server redis-8.8 15 cluster sentinel endpoint &&
-              tools/histories --parallel 3 --server valkey-9.1 15 cluster sentinel endpoint
+              tools/histories --parallel 4 30 server cluster sentinel endpoint &&
+              tools/histories --parallel 4 --server redis-8.8 15 server cluster sentinel endpoint &&
+              tools/histories --parallel 4 --server valkey-9.1 15 server cluster sentinel endpoint
+            # After a build, it records for about 70 minutes.
+            minutes: 180
+          - name: crashes
+            command: >-
+              tools/histories --lossy --parallel 4 30 server cluster sentinel endpoint &&
+              tools/histories --lossy --parallel 4 --server redis-8.8 15 server cluster sentinel endpoint &&
+              tools/histories --lossy --parallel 4 --server valkey-9.1 15 server cluster sentinel endpoint
             # After a build, it records for about 70 minutes.
             minutes: 180
           - name: models

@@ -8,6 +8,7 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     lost         it lost a lock
     dropped      it lost a lock in a downgrade
     unavailable  a call failed with an error that invites a retry
+    quarantined  the same, because of a quarantine
     refused      a call failed with an error that blames the program or its configuration
     unanswered   a request that sets a key had no reply
     withdrew     an acquire gave up or was cancelled, perhaps before its last request had a reply
@@ -18,7 +19,12 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     The recorder writes:
     operation    an operation that leaves the servers available
     kill         connections were closed
-    outage       a failover, until clients can reach the new primary
+    outage       a restart or failover of a primary, until clients can reach the new one
+    ended        a planned one, until the command has ended its quarantine
+    unended      the same, but the command has refused
+    restarted    a crash that lost writes, until all clients can reach the new process. NAME lists the locks of that server.
+    promoted     the same, with a failover
+    saved        the state to which such a crash goes back had this token in a lock
     stall        the machine did not run a server, or the recorder
     seen         a primary had this token in a lock
     hidden       the servers have no CLIENT
@@ -36,6 +42,11 @@ RECOVERY = 2.0
 AFTER_A_KILL = 0.35
 #: How much undisturbed time a release or an undo gets. A key that nobody deletes stays for two thirds of the TTL, or longer.
 PATIENCE = 10.0
+MAX_TTL = 60.0
+#: The price of each kind of crash.
+QUARANTINES = {"restarted": 62.0, "promoted": 77.0}
+#: A quarantined client asks this often whether an operator has ended the quarantine.
+BETWEEN_READS = 1.0
 
 CLOSE_IN_AN_OUTAGE = "a close gives up one second after the last confirmation (docs/reference/stopping.md#close)"
 LEFT_BY_THAT_CLOSE = "a server that is unreachable during a release keeps the key (docs/limits.md#a-lock-is-left-behind)"
@@ -43,7 +54,9 @@ LONG_OUTAGE = "a renewed lock survives an outage of only half its TTL (docs/guar
 NEW_PROGRAM = "a program that starts at a replica fails at once (docs/reference/failures.md#when-a-program-starts)"
 BROKEN_DOWNGRADE = "a downgrade whose connection breaks loses the lock (docs/guides/read-write.md#downgrade-from-writer-to-reader)"
 UNSURE_CLOSE = "without CLIENT KILL, a request that had no reply fails a close for up to two TTLs (docs/limits.md#calls-fail-or-take-longer)"
-LIMITS = (UNSURE_CLOSE, CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
+REVIVED_KEY = "a server that has lost a release keeps the key for up to one TTL (docs/limits.md#a-lock-is-left-behind)"
+REFUSED_BY_THAT_KEY = "such a key stops the next holder (docs/limits.md#locking-stops-or-a-held-lock-is-lost)"
+LIMITS = (REVIVED_KEY, REFUSED_BY_THAT_KEY, UNSURE_CLOSE, CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
 
 
 class Event(NamedTuple):
@@ -104,18 +117,48 @@ class Run:
     def findings(self) -> Iterator[Finding]:
         for event in self.of("lost"):
             is_excused = max(self.disturbed(event.end - TTL, event.end, event.source), default=0) >= TTL / 2
-            yield Finding("a lost lock", event, LONG_OUTAGE if is_excused else None)
+            yield Finding("a lost lock", event, LONG_OUTAGE if is_excused else self.excuse_by_a_crash(event))
         for event in self.of("dropped"):
             is_killed = any(kill.begin < event.end and event.begin < kill.end + AFTER_A_KILL for kill in self.of("kill"))
             # With Sentinel, a client closes its own connection when it notices that a replica has left.
             is_broken = is_killed or self.is_disturbed(event) or "has lost a replica" in event.text
-            yield Finding("a lost lock", event, BROKEN_DOWNGRADE if is_broken else None)
+            yield Finding("a lost lock", event, BROKEN_DOWNGRADE if is_broken else self.excuse_by_a_crash(event))
         for event in self.of("unclosed"):
             yield Finding("a failed close", event, self.excuse_for_close(event))
         for event in self.of("stuck"):
             yield Finding("a stuck client", event)
+        for event in self.of("unended"):
+            yield Finding("a quarantine that the command does not end", event)
+        yield from self.quarantines()
         yield from self.refusals()
         yield from self.leftovers()
+
+    def revived(self) -> Iterator[tuple[Event, Event]]:
+        """Each saved token, with the crash that brought it back."""
+        crashes = self.of(*QUARANTINES)
+        for saved in self.of("saved"):
+            if crash := next((crash for crash in crashes if crash.begin >= saved.end), None):
+                yield saved, crash
+
+    def excuse_by_a_crash(self, loss: Event) -> str | None:
+        # The key of a semaphore's slot contains the name.
+        tokens = {saved.token for saved, crash in self.revived()
+                  if loss.name in saved.name and loss.begin < crash.end and crash.begin < loss.end < crash.end + TTL}
+        return REFUSED_BY_THAT_KEY if tokens and loss.token not in tokens else None
+
+    def quarantines(self) -> Iterator[Finding]:
+        """Each crash gets one, and none lasts longer than the manual says."""
+        for crash in self.of(*QUARANTINES):
+            for grant in self.of("grant"):
+                if grant.name in crash.name.split(",") and crash.begin < grant.begin and grant.end < crash.begin + MAX_TTL:
+                    yield Finding("a grant in a quarantine", grant)
+        # A refused command is a fault already.
+        lengths = {**QUARANTINES, "ended": BETWEEN_READS, "unended": QUARANTINES["promoted"]}
+        causes = self.of(*lengths)
+        for call in self.of("quarantined"):
+            if not any(cause.begin < call.end and self.undisturbed(cause.end + lengths[cause.kind], call.begin, call.source) < RECOVERY
+                       for cause in causes):
+                yield Finding("a needless quarantine", call)
 
     def excuse_for_close(self, close: Event) -> str | None:
         if self.failed_in_an_outage(close):
@@ -142,6 +185,7 @@ class Run:
     def leftovers(self) -> Iterator[Finding]:
         """Reports each token once, at its last sighting."""
         holds = {event.token: event for event in self.of("hold")}
+        revived = {saved.token: saved for saved, _ in self.revived()}
         first = {event.token: event for event in reversed(self.of("seen"))}
         for token, last in {event.token: event for event in self.of("seen")}.items():
             # A token without a hold is that of a failed acquire, and its client is unknown.
@@ -153,6 +197,8 @@ class Run:
                 continue
             is_excused = any(self.failed_in_an_outage(close) and since - RECOVERY < close.end < last.begin and
                              self.undisturbed(since, close.begin, client) < RECOVERY for close in closes)
+            excuse = LEFT_BY_THAT_CLOSE if is_excused else None
+            if token in revived and last.begin < revived[token].end + TTL:
+                excuse = REVIVED_KEY
             whose = f"client {client} gave it up" if hold else "a failed acquire left it"
-            yield Finding("a leftover lock", last._replace(text=f"{last.text}: {whose} {last.begin - since:.1f} s earlier"),
-                          LEFT_BY_THAT_CLOSE if is_excused else None)
+            yield Finding("a leftover lock", last._replace(text=f"{last.text}: {whose} {last.begin - since:.1f} s earlier"), excuse)

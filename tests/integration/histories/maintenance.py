@@ -1,4 +1,4 @@
-"""Maintenance that loses no write, for a cluster, for Sentinel and for a managed endpoint.
+"""Maintenance that loses no write, for one server, a cluster, Sentinel and a managed endpoint.
 
 A set-up has lanes. The operations of one lane follow each other, and those of different lanes overlap.
 """
@@ -6,6 +6,7 @@ A set-up has lanes. The operations of one lane follow each other, and those of d
 import contextlib
 import random
 import re
+import subprocess
 import threading
 import time
 from collections.abc import Callable, Iterator, Sequence
@@ -13,7 +14,7 @@ from pathlib import Path
 from typing import Any, NamedTuple
 
 from deployments import Cluster, Deployment, Place, Replicas, Sentinels, documented_failover
-from project import until
+from project import COMMAND, until
 from redis_servers import HOST, ReplyError, ask, free_port
 
 NAMES = [f"{kind}-{letter}" for kind, letters in (("mutex", "abcd"), ("shared", "abc"), ("semaphore", "ab"), ("long", "abc"))
@@ -58,6 +59,12 @@ class Maintained(Deployment):
         self.changed = threading.Condition()
 
     def lanes(self) -> list[Lane]:
+        raise NotImplementedError
+
+    def quarantine_left(self) -> float:
+        return 0
+
+    def chores(self) -> list[Lane]:
         return [Lane(10, [self.restart_a_replica]), Lane(4, [self.kill_clients]), Lane(8, [self.flush_scripts])]
 
     def cli(self, place: Place, *words: str) -> str:
@@ -100,6 +107,20 @@ class Maintained(Deployment):
     def serving(self) -> list[Place]:
         """The primaries whose locks count."""
         return [place for place in list(self.servers) if self.is_primary(place)]
+
+    def locks_on(self, primary: Place) -> Iterator[tuple[str, str]]:
+        """Each key with each of its tokens."""
+        for key in self.cli(primary, "KEYS", "[^q]*").splitlines():  # All other keys begin with "quorumlock:".
+            value = self.cli(primary, "GET", key)
+            if value.startswith("the-readers-"):
+                value = self.cli(primary, "ZRANGEBYSCORE", f"quorumlock:readers:{{{key}}}", str(round(1000 * time.time())), "+inf")
+            yield from ((key, token) for token in re.findall(r"(?m)^[0-9a-z]{32}\b", value))
+
+    def end_quarantine(self, begin: int, *options: str) -> None:
+        """The manual's last step of a planned restart or failover, which began at `begin`."""
+        ended = subprocess.run([COMMAND, "nodes", "--end-quarantine", "--nodes", self.uri, *options],
+                               capture_output=True, text=True, check=False, timeout=120)
+        self.note(begin, "unended" if ended.returncode else "ended", " ".join((ended.stdout + ended.stderr).split()))
 
     def restart_a_replica(self, draw: random.Random) -> None:
         down = draw.uniform(0, 3)
@@ -152,9 +173,34 @@ class Maintained(Deployment):
         return True
 
 
-class MaintainedSentinels(Maintained, Sentinels):
+class MaintainedServer(Maintained):
+    """It saves its data when it is stopped, as it does by default."""
+
+    def set_up(self) -> None:
+        self.servers = [(HOST, free_port())]
+        self.start_server(self.servers[0])
+        self.uri = "redis://{}:{}".format(*self.servers[0])
+
     def lanes(self) -> list[Lane]:
-        return [Lane(8, [self.switch]), *super().lanes()]
+        return [Lane(10, [self.restart_the_server]), *self.chores()]
+
+    def restart_the_server(self, draw: random.Random) -> None:
+        [place], down, begin = self.servers, draw.uniform(0, 3), now()
+        with self.noted("outage", f"restart the server for {down:.1f} s"):
+            self.shut_down(place)
+            time.sleep(down)
+            self.start(place, self.file_of(place))
+        self.end_quarantine(begin)
+
+
+class MaintainedSentinels(Maintained, Sentinels):
+    def set_up(self) -> None:
+        # A ping of the paused primary would force a full resynchronization, after which the command ends no quarantine.
+        self.options = (*self.options, "--repl-ping-replica-period", "3600", "--repl-timeout", "7200")
+        super().set_up()
+
+    def lanes(self) -> list[Lane]:
+        return [Lane(8, [self.switch]), *self.chores()]
 
     def is_whole(self) -> bool:
         time.sleep(0.3)  # It takes up to 10 s, and each look needs many commands.
@@ -168,9 +214,11 @@ class MaintainedSentinels(Maintained, Sentinels):
         sentinel = draw.randrange(len(self.sentinels))
         with self.claim(*self.servers):
             until(self.is_whole)
-            old = self.primary()
+            old, begin = self.primary(), now()
             with self.noted("outage", f"Sentinel {self.sentinels[sentinel]} replaces {old}"):
                 self.planned_failover(sentinel, pause=True)
+            until(lambda: self.is_in_sync(old))
+            self.end_quarantine(begin)
             # Sentinel rewrites the file of the other replica only now.
             until(self.is_whole)
 
@@ -197,7 +245,7 @@ class MaintainedEndpoint(Maintained, Replicas):
         self.uri = f"redis://{HOST}:{port}"
 
     def lanes(self) -> list[Lane]:
-        return [Lane(14, [self.switch, self.switch, self.switch, self.retire]), *super().lanes()]
+        return [Lane(14, [self.switch, self.switch, self.switch, self.retire]), *self.chores()]
 
     def serving(self) -> list[Place]:
         place = self.now_at
@@ -222,6 +270,7 @@ class MaintainedEndpoint(Maintained, Replicas):
         with self.claim(*self.servers):
             old, new = self.now_at, self.successor(draw)
             self.let_lag(new, lag)
+            begin = now()
             with self.noted("outage", f"{new} replaces {old} with a lag of {lag:.1f} s, and the address moves {late:.1f} s late, "
                                       f"{'with' if keeps else 'without'} its old connections"):
                 if not self.follow(documented_failover("neither"), old, new):
@@ -230,6 +279,7 @@ class MaintainedEndpoint(Maintained, Replicas):
                 self.lead_to(new)
                 if not keeps:
                     self.cli(old, "CLIENT", "KILL", "LADDR", f"{HOST}:{old[1]}")
+            self.end_quarantine(begin)
 
     def retire(self, draw: random.Random) -> None:
         """The former primary loses its replicas and keeps its role and its connections, so it replies NOREPLICAS."""
@@ -237,6 +287,7 @@ class MaintainedEndpoint(Maintained, Replicas):
         with self.claim(*self.servers):
             old, new = self.now_at, self.successor(draw)
             [other] = set(self.servers) - {old, new}
+            begin = now()
             with self.noted("outage", f"{new} replaces {old}, which stays a primary for {stays:.1f} s, and the address moves {late:.1f} s late"):
                 self.must(old, "CONFIG", "SET", "min-replicas-to-write", "3")
                 written = self.offset(old)
@@ -245,6 +296,7 @@ class MaintainedEndpoint(Maintained, Replicas):
                 self.must(other, "REPLICAOF", *map(str, new))
                 time.sleep(late)
                 self.lead_to(new)
+            self.end_quarantine(begin, "--skip-former-primary")
             time.sleep(stays)
             self.must(old, "REPLICAOF", *map(str, new))
             self.must(old, "CONFIG", "SET", "min-replicas-to-write", "0")
@@ -265,7 +317,7 @@ class MaintainedCluster(Maintained, Cluster):
 
     def lanes(self) -> list[Lane]:
         return [Lane(12, [self.switch]), Lane(4, [self.move_some, self.move_some, self.move_some, self.add_or_remove_a_shard]),
-                *super().lanes()]
+                *self.chores()]
 
     def is_whole(self) -> bool:
         return all("cluster_state:ok" in self.cli(place, "CLUSTER", "INFO") and (self.is_primary(place) or self.is_in_sync(place))
@@ -305,8 +357,11 @@ class MaintainedCluster(Maintained, Cluster):
                 with self.claim(old, new):
                     until(lambda new=new: self.is_in_sync(new) and self.knows_a_replica(new))
                     self.let_lag(new, lag)
+                    begin = now()
                     with self.noted("outage", f"{new} replaces {old} with a lag of {lag:.1f} s"):
-                        self.follow(self.procedure, old, new)
+                        has_changed = self.follow(self.procedure, old, new)
+                    if has_changed:
+                        self.end_quarantine(begin)
                     self.may_stand[new] = time.monotonic() + 63
                 return
 
@@ -366,4 +421,5 @@ class MaintainedCluster(Maintained, Cluster):
         self.added = []
 
 
-SET_UPS: dict[str, type[Maintained]] = {"cluster": MaintainedCluster, "sentinel": MaintainedSentinels, "endpoint": MaintainedEndpoint}
+SET_UPS: dict[str, type[Maintained]] = {
+    "server": MaintainedServer, "cluster": MaintainedCluster, "sentinel": MaintainedSentinels, "endpoint": MaintainedEndpoint}

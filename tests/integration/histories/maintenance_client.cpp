@@ -121,18 +121,19 @@ class Worker {
         const auto downgraded = lock.downgrade().get();
         if (!downgraded && downgraded.error().code() == Errc::lost) {
             dropped_ = true;
-            return events_.add(began, "dropped", name, "-", text_of(downgraded.error()));
+            return events_.add(began, "dropped", name, token_, text_of(downgraded.error()));
         }
         if (downgraded) history_.record_call("downgrade", name, lock, began);
         check(name, began, downgraded);
         work(name, lock);
     }
 
-    /// A long lock can outlast its TTL, so it depends on its renewals.
+    /// A long lock can outlast its TTL and a quarantine, so it depends on its renewals.
     void work(const std::string& name, Lock& lock) {
         const bool is_long = name.starts_with("long");
+        token_ = lock.token();
         const Nanos began = HistoryFile::now();
-        const Nanos end = began + up_to(is_long ? 45s : one_in(6) ? 1s : 50ms);
+        const Nanos end = began + up_to(is_long ? (one_in(4) ? 120s : 45s) : one_in(6) ? 1s : 50ms);
         for (;;) {
             if (one_in(16)) check(name, began, lock.extend(AcquireOptions{}.ttl).get());
             if (!history_.record_if_held(name, lock)) {
@@ -155,7 +156,11 @@ class Worker {
         }
         const bool may_pass = code == Errc::no_quorum || code == Errc::expired;
         const char* failure = may_pass ? "unavailable" : "refused";
-        events_.add(call, is_lost ? "lost" : failure, name, "-", text_of(result.error()));
+        if (may_pass && std::ranges::contains(result.error().nodes(), CauseClass::quarantined,
+                                              &NodeReport::kind))
+            failure = "quarantined";
+        events_.add(call, is_lost ? "lost" : failure, name, is_lost ? token_ : "-",
+                    text_of(result.error()));
     }
 
     LockService& service_;
@@ -164,7 +169,8 @@ class Worker {
     const std::vector<std::string> names_;
     std::mt19937 random_;
     std::stop_token stop_;
-    bool dropped_ = false;  ///< A downgrade has reported the loss of the present lock.
+    std::string token_ = "-";  ///< Of the last lock that it has worked under.
+    bool dropped_ = false;     ///< A downgrade has reported the loss of the present lock.
     Lock left_to_the_close_;
 };
 

@@ -1,4 +1,4 @@
-"""Records clients with default settings while their servers are maintained, and judges the run by demands.py.
+"""Records clients with default settings while their servers are maintained or lose writes, and judges the run by demands.py.
 
 It leaves the histories for the checker. Start it with `tools/pytest --python`. The servers are the redis-server on PATH.
 A seed repeats the draws, but not the timing. Exit code 1: a demand is not met.
@@ -7,9 +7,9 @@ A seed repeats the draws, but not the timing. Exit code 1: a demand is not met.
 import argparse
 import collections
 import concurrent.futures
+import contextlib
 import itertools
 import random
-import re
 import shutil
 import signal
 import subprocess
@@ -17,10 +17,11 @@ import sys
 import tempfile
 import threading
 import time
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from pathlib import Path
 
 import demands
+from losses import LOSSY_SET_UPS, Lossy
 from maintenance import NAMES, SET_UPS, Lane, Maintained, MaintainedEndpoint, now
 from project import BIN, output_of, until
 
@@ -33,6 +34,9 @@ class Recorder:
         self.servers, self.directory, self.seed = servers, directory, seed
         self.numbers = itertools.count()
         self.clients: dict[int, subprocess.Popen[bytes]] = {}
+        self.resident: subprocess.Popen[bytes] | None = None
+        if isinstance(servers, Lossy):
+            servers.pause_programs = self.pause_clients
         self.time_is_up, self.maintained, self.over = threading.Event(), threading.Event(), threading.Event()
 
     def record(self, seconds: float) -> None:
@@ -50,7 +54,7 @@ class Recorder:
                 self.time_is_up.set()
                 for lane in lanes:
                     lane.result()
-                time.sleep(demands.RECOVERY)
+                time.sleep(self.servers.quarantine_left() + demands.RECOVERY)
                 self.maintained.set()
                 for place in places:
                     place.result()
@@ -78,16 +82,36 @@ class Recorder:
     def run_clients(self, life: float | None, draw: random.Random) -> None:
         """One after another. The last one must get a lock after the last operation."""
         while not self.maintained.is_set():
-            number = next(self.numbers)
-            stem = self.directory / str(number)
-            with stem.with_suffix(".log").open("w") as log:
-                client = self.clients[number] = subprocess.Popen(
-                    [BIN / "maintenance_client", stem, str(draw.getrandbits(31)), self.servers.uri, *NAMES],
-                    stdin=subprocess.PIPE, stdout=log, stderr=log)
-            if self.maintained.wait(life and draw.uniform(1, life)):
-                self.expect_a_grant(stem.with_suffix(".events"))
-            client.communicate(timeout=300)
-            assert client.returncode == 0, f"client {number} has exited with {client.returncode}"
+            with self.client(draw, stays=life is None) as stem:
+                if self.maintained.wait(life and draw.uniform(1, life)):
+                    self.expect_a_grant(stem.with_suffix(".events"))
+
+    @contextlib.contextmanager
+    def client(self, draw: random.Random, stays: bool = False) -> Iterator[Path]:
+        """It closes its service at the end."""
+        number = next(self.numbers)
+        stem = self.directory / str(number)
+        with stem.with_suffix(".log").open("w") as log:
+            client = self.clients[number] = subprocess.Popen(
+                [BIN / "maintenance_client", stem, str(draw.getrandbits(31)), self.servers.uri, *NAMES],
+                stdin=subprocess.PIPE, stdout=log, stderr=log)
+        if stays:
+            self.resident = client
+        yield stem
+        client.communicate(timeout=300)
+        assert client.returncode == 0, f"client {number} has exited with {client.returncode}"
+
+    @contextlib.contextmanager
+    def pause_clients(self, draw: random.Random, spares_one: bool) -> Iterator[None]:
+        """After the block, a new client runs for longer than a probation before the others resume."""
+        paused = [client for client in list(self.clients.values()) if not (spares_one and client is self.resident)]
+        for client in paused:
+            client.send_signal(signal.SIGSTOP)
+        yield
+        with self.client(draw):
+            time.sleep(3)
+            for client in paused:
+                client.send_signal(signal.SIGCONT)
 
     def expect_a_grant(self, events: Path) -> None:
         since = now()
@@ -112,14 +136,8 @@ class Recorder:
             self.note_the_keys()
 
     def note_the_keys(self) -> None:
-        cli, begin, seen = self.servers.cli, now(), []
-        primaries = self.servers.serving()
-        for place in primaries:
-            for key in cli(place, "KEYS", "[^q]*").splitlines():  # All other keys begin with "quorumlock:".
-                value = cli(place, "GET", key)
-                if value.startswith("the-readers-"):
-                    value = cli(place, "ZRANGEBYSCORE", f"quorumlock:readers:{{{key}}}", str(round(1000 * time.time())), "+inf")
-                seen += [(str(place), key, token) for token in re.findall(r"(?m)^[0-9a-z]{32}\b", value)]
+        begin, primaries = now(), self.servers.serving()
+        seen = [(str(place), key, token) for place in primaries for key, token in self.servers.locks_on(place)]
         if self.servers.serving() == primaries:  # A former primary may be out of date.
             for sighting in seen:
                 self.servers.note(begin, "seen", *sighting)
@@ -132,7 +150,7 @@ def report(directory: Path) -> bool:
     start, end = run.events[0].begin, run.events[-1].end
     for event in sorted(run.of("outage", "operation", "kill"), key=lambda event: event.begin):
         print(f"{event.begin - start:6.1f} to {event.end - start:6.1f} s: {event.text}")
-    print(f"{len(run.of('outage'))} failovers, {len(run.of('operation', 'kill'))} other operations, {len(run.closes)} closes, "
+    print(f"{len(run.of('outage'))} restarts or failovers, {len(run.of('operation', 'kill'))} other operations, {len(run.closes)} closes, "
           f"{len(run.of('stall', 'pause'))} stalls, disturbed for {sum(run.disturbed(start, end, None)):.0f} of {end - start:.0f} s")
     for limit, count in collections.Counter(finding.excuse for finding in findings if finding.excuse).items():
         print(f"excused {count} times: {limit}")
@@ -150,13 +168,14 @@ def main() -> int:
     parser.add_argument("seconds", type=float)
     parser.add_argument("new_directory", type=Path)
     parser.add_argument("--seed", type=int, default=random.getrandbits(31), help="with an odd one, the endpoint has no CLIENT")
+    parser.add_argument("--lossy", action="store_true", help="crashes that lose writes take the place of the planned operations")
     options = parser.parse_args()
     signal.signal(signal.SIGTERM, lambda *_: sys.exit(143))
     directory = options.new_directory
     directory.mkdir(parents=True)
     with tempfile.TemporaryDirectory() as folder:
-        servers = SET_UPS[options.set_up](Path(folder), directory / "recorder.events")
-        name = options.set_up
+        servers = (LOSSY_SET_UPS if options.lossy else SET_UPS)[options.set_up](Path(folder), directory / "recorder.events")
+        name = f"lossy {options.set_up}" if options.lossy else options.set_up
         if isinstance(servers, MaintainedEndpoint) and options.seed % 2 == 1:
             servers.hide_client()
             name += " without CLIENT"

@@ -1,6 +1,6 @@
 """Porcupine accepts the histories of real clients under faults, and rejects those under sabotage.
 
-Maintenance that loses no write must also meet the demands of demands.py."""
+Maintenance, and crashes that lose writes, must also meet the demands of demands.py."""
 
 import os
 import re
@@ -70,6 +70,20 @@ RUNS = {
     "a downgrade loses its connection": ([demands.BROKEN_DOWNGRADE], "r 5 6 kill -, 0 5 6 dropped -"),
     "a new program meets a replica": ([demands.NEW_PROGRAM], "r 1 5 outage -, 0 2 3 refused -, 0 6 7 grant a"),
     "a running program blames its configuration": ([FAULT], "0 0 1 grant a, r 1 5 outage -, 0 2 3 refused -"),
+    "a crash brings a released key back": ([demands.REVIVED_KEY], f"r 1 1 saved a, {HOLD}, r 3 4 restarted -, r 20 20 seen a, {CLOSED}"),
+    "that key outlasts its TTL": ([FAULT], f"r 1 1 saved a, {HOLD}, r 3 4 restarted -, r 40 40 seen a, {CLOSED}"),
+    "a crash does not excuse another key": ([FAULT], f"r 1 1 saved b, {HOLD}, r 3 4 restarted -, r 20 20 seen a, {CLOSED}"),
+    "a revived key stops the next holder": ([demands.REFUSED_BY_THAT_KEY], "r 1 1 saved b, r 3 4 promoted -, 0 2 5 lost a"),
+    "a crash stops a holder whose key it has lost": ([FAULT], "r 3 4 promoted -, 0 2 5 lost a"),
+    "a crash stops a holder whose key it has kept": ([FAULT], "r 2 2 saved a, r 2 2 saved b, r 3 4 promoted -, 0 1 5 lost a"),
+    "a grant soon after a crash": ([FAULT], "r 3 4 restarted -, 0 50 51 grant a"),
+    "a grant after the quarantine": ([], "r 3 4 restarted -, 0 60 61 quarantined -, 0 66 67 grant a"),
+    "a restart costs as much as a failover": ([FAULT], "r 3 4 restarted -, 0 75 76 quarantined -"),
+    "a failover has its price": ([], "r 3 4 promoted -, 0 75 76 quarantined -"),
+    "a healthy server is quarantined": ([FAULT], "0 1 2 quarantined -, r 3 4 promoted -"),
+    "a program follows the command": ([], "r 1 5 ended -, 0 5 6 quarantined -"),
+    "a program does not follow the command": ([FAULT], "r 1 5 ended -, 0 9 10 quarantined -"),
+    "the command refuses": ([FAULT], "r 1 5 unended -, 0 9 10 quarantined -"),
     "a client is stuck": ([FAULT], "r 1 91 stuck -"),
 }
 
@@ -141,7 +155,7 @@ def test_sabotage_is_found(check, fault, verdict):
 def test_a_cluster_is_maintained_without_harm(check):
     directory = BUILD / "histories/cluster"
     shutil.rmtree(directory, ignore_errors=True)
-    print(output_of(ROOT / "tools/pytest", "--python", Path(__file__).with_name("record_maintenance.py"), "cluster", "30", directory))
+    print(output_of(ROOT / "tools/pytest", "--python", Path(__file__).with_name("record_maintenance.py"), "cluster", "28", directory))
     result = check(directory)
     assert result.returncode == 0, result.stdout + result.stderr
 
