@@ -213,7 +213,7 @@ bool detail::ServiceRef::was_lost(const Lock& lock) noexcept {
 }
 
 bool detail::ServiceRef::met_evictions(const Lock& lock) noexcept {
-    return lock.lease_ != nullptr && lock.lease_->met_evictions.load();
+    return lock.lease_ != nullptr && lock.lease_->met_evictions();
 }
 
 bool detail::ServiceRef::was_given_up(const Lock& lock) noexcept {

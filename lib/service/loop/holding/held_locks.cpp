@@ -190,7 +190,7 @@ void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
         if (lease.hold() == Hold::lost) context_.on_loss_told();
         operation.lease = nullptr;
         operations_.fail(operation, noting_evictions(not_held_error(lease.hold(), has_expired),
-                                                     lease.met_evictions.load()));
+                                                     lease.met_evictions()));
         return;
     }
     if (is_extending(lease)) {
@@ -421,8 +421,8 @@ void HeldLocks::on_taken_over(Lease& lease) {
 /// From now on held() is false, and the token of lost() is stopped (rules E4, L1, L2).
 void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
     if (end == Hold::lost && lease.hold() == Hold::held && !by_downgrade &&
-        env_.event_now() < lease.validity_end())
-        lease.met_evictions.store(context_.has_evicting_server());
+        env_.event_now() < lease.validity_end() && context_.has_evicting_server())
+        lease.note_evictions();
     if (!lease.end_hold(end)) return;
     env_.disarm(WatchedLease::of(lease));
     const bool watched = context_.front().is_watched(lease);
@@ -437,7 +437,7 @@ void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
     // work.
     if (!is_loss || (watched && observations_ == nullptr)) return;
     std::string text(loss_text(lease, env_.event_now(), by_downgrade));
-    if (lease.met_evictions.load()) text += kEvictionRemark;
+    if (lease.met_evictions()) text += kEvictionRemark;
     context_.warn_about_lock(lease.resource(), text, kind);
 }
 
