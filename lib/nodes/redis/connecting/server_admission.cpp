@@ -18,6 +18,7 @@ namespace {
 
 /// A write fails only if another client has changed the mark, and a fleet soon agrees on it.
 constexpr int kMaxMarkWrites = 16;
+constexpr int kTriesAfterUnknownError = 3;
 
 /// The mark's text has words without spaces.
 std::string as_word(std::string text) {
@@ -269,8 +270,13 @@ ServerAdmission::Next ServerAdmission::on_mark_error(std::string_view error, Ins
     }
     // While the mark's slot moves, the member must serve its other slots (rule N15).
     if (error.starts_with("ASK ")) return go_without_mark();
-    if (meaning.forbidden() || meaning.what == ServerError::other ||
-        meaning.what == ServerError::wrongtype) {
+    // Each provider has its own words for a refusal, but an error that passes must not hide the
+    // mark.
+    const bool is_unknown = meaning.what == ServerError::other && !is_unavailable(error);
+    if (is_unknown && writes_++ < kTriesAfterUnknownError)
+        return decided_ ? swap_mark(Question::write_mark, decided_->mark.text(), now)
+                        : swap_mark(Question::read_mark, "", now);
+    if (meaning.forbidden() || is_unknown || meaning.what == ServerError::wrongtype) {
         add_remark(server().note,
                    "a program that starts after a restart or failover does not notice it, because "
                    "the key " +
