@@ -27,8 +27,7 @@ using Client = std::function<void(Worker&, const std::string& name, const Work&)
 using Open = Client (*)(const Uris&);
 
 Client open_quorumlock(const Uris& uris) {
-    // It would warn that the servers have just started.
-    auto opened = quorumlock::LockService::open(uris, {.on_warning = [](const auto&) {}});
+    auto opened = quorumlock::LockService::open(uris);
     const auto service = std::make_shared<decltype(opened)>(std::move(opened));
     return [service](Worker& worker, const std::string& name, const Work& work) {
         if (!*service) return worker.errors.push_back(service->error().message());

@@ -641,11 +641,13 @@ test('with a prefix, redis-semaphore and this library respect each other', async
 
 // ---- events, metrics and elections ----
 
-test('a waived quarantine is printed once by default', async () => {
+test('a server that may evict locks is printed once by default', async () => {
   const own = await new Servers().start()
-  const { stderr } = await run(`const locks = connect('${own.uris}')
+  await own.send('CONFIG SET maxmemory-policy allkeys-lru', [0])
+  await own.send('CONFIG SET maxmemory 1gb', [0])
+  const { stderr } = await run(`const locks = connect('unix://${own.sockets[0]}')
     for (const name of 'abc') await locks.using(name, () => {})`).finally(() => own.stop())
-  assert.equal(stderr.match(/LockWarning: .*restartGuard/g).length, 1)
+  assert.equal(stderr.match(/LockWarning: .*maxmemory-policy/g).length, 1)
 })
 
 test('a dead server and a broken lock are events, and are counted', async () => {
@@ -656,7 +658,7 @@ test('a dead server and a broken lock are events, and are counted', async () => 
   try {
     const lock = await service.acquire('events', { ttl: 2000, wait: 20_000, renew: true })
     await own.signal('SIGKILL', [2])
-    const [down] = await Promise.all([once(service, 'serverDown'), eventually(() => log.length > 1)])
+    const [down] = await Promise.all([once(service, 'serverDown'), eventually(() => log.some(({ name }) => name === own.sockets[2]))])
     assert.equal(down[0].name, own.sockets[2])
     await service.breakLock('events', lock.token, 'the test')
     await eventually(() => log.some(({ kind, name }) => kind === 'lost' && name === 'events'))
@@ -996,7 +998,7 @@ test('the examples in README.md fit the types and run, also with work that throw
   const outputs = []
   for (const name of names) {
     const { stdout, stderr } = await execute(process.execPath, [`${name}.mjs`])
-    assert.doesNotMatch(stderr, /QUORUMLOCK_(?!WARNING)/, name) // That one is about the new servers.
+    assert.doesNotMatch(stderr, /QUORUMLOCK_/, name)
     outputs.push(stdout)
     await checkFailingWork(name)
   }

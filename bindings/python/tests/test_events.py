@@ -14,7 +14,9 @@ def logged(caplog, event):
     return [record for record in caplog.records if getattr(record, "event", None) == event]
 
 
-def test_a_waived_quarantine_is_printed_once_by_default(new_servers):
+def test_a_server_that_may_evict_locks_is_printed_once_by_default(new_servers):
+    for setting in ("maxmemory-policy", "allkeys-lru"), ("maxmemory", "1gb"):
+        new_servers.command([0], "CONFIG", "SET", *setting)
     _, errors = run_python(
         """
         import sys, quorumlock
@@ -23,9 +25,9 @@ def test_a_waived_quarantine_is_printed_once_by_default(new_servers):
             with locks.acquire(name):
                 pass
         """,
-        new_servers.uris,
+        new_servers.uris.split(",")[0],
     )
-    assert errors.count("quorumlock: ") == 1 and "restart_guard" in errors
+    assert errors.count("quorumlock: ") == 1 and "maxmemory-policy" in errors
 
 
 @pytest.mark.short_ttl

@@ -458,7 +458,7 @@ def test_the_end_of_a_process_releases_its_locks(locks, name, end):
         """
 import asyncio, threading, time
 from multiprocessing.util import Finalize
-locks = quorumlock.connect(restart_guard="off")  # No warning about the new servers.
+locks = quorumlock.connect()
 lock = locks.acquire(sys.argv[1]).get()
 def wait():
     locks.acquire(sys.argv[1], wait=None).get()
