@@ -74,10 +74,11 @@ TEST_F(CliDoctor, a_server_that_accepts_every_command_but_cannot_extend_is_an_er
 }
 
 TEST_F(CliDoctor, changes_nothing) {
+    forget_first_start();
     ASSERT_EQ(doctor(uris(), {"--resource", "r", "--scan-keys", "*"}).how, "exit code 0");
     const std::string others =
         "for _, key in ipairs(redis.call('KEYS', '*')) do local left = redis.call('PTTL', key) "
-        "local own = key:find('#quorumlock:doctor:') or key == 'quorumlock:restarts' "
+        "local own = key:find('#quorumlock:doctor:') "
         "if not own or left < 0 or left > 130000 then return key end "
         "end return 'none'";
     for (int i = 0; i < kNodes; ++i) EXPECT_EQ(server(i).command({"EVAL", others, "0"}), "none");
@@ -304,7 +305,7 @@ TEST_F(CliDoctor, servers_that_have_just_started_are_quarantined) {
     EXPECT_THAT(said(end, "guard", "error"), HasSubstr("no lock can be taken for "));
     EXPECT_THAT(said(end, "guard", "warning", server(0).label()),
                 HasSubstr("grants no new ones for "));
-    EXPECT_THAT(said(doctor(), "guard", "note"), HasSubstr("count as new"));
+    EXPECT_THAT(said(doctor(), "guard", "ok"), HasSubstr("no server is quarantined"));
 }
 
 TEST_F(CliDoctor, memory_nodes_beside_others) {

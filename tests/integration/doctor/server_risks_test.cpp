@@ -48,7 +48,7 @@ TEST(ServerRisks, eviction_gets_one_warning_on_stderr_without_an_observer) {
 }
 
 TEST(ServerRisks, on_warning_takes_the_place_of_stderr) {
-    const RedisServer server;
+    const RedisServer server(evicting_server());
     std::vector<std::string> warnings;
     ::testing::internal::CaptureStderr();
     {
@@ -58,7 +58,7 @@ TEST(ServerRisks, on_warning_takes_the_place_of_stderr) {
         lock_once(*service);
     }
     EXPECT_EQ(::testing::internal::GetCapturedStderr(), "");
-    EXPECT_THAT(warnings, ElementsAre(HasSubstr("restart_guard")));
+    EXPECT_THAT(warnings, ElementsAre(HasSubstr("volatile-lru")));
 }
 
 TEST(ServerRisks, the_command_warns_unless_it_is_quiet_and_keeps_json_valid) {

@@ -24,8 +24,13 @@ def call(nodes, *words):
     return subprocess.run([COMMAND, "--nodes", nodes, *words], capture_output=True, text=True, check=False, timeout=120)
 
 
-def grants(nodes):
-    return call(nodes, "run", "job", "--wait", "1m", "--", "true").returncode == 0
+def grants(nodes, *options):
+    return call(nodes, "run", "job", "--wait", "1m", *options, "--", "true").returncode == 0
+
+
+def grants_when_promoted(nodes):
+    """Without the quarantine, which follows every failover."""
+    return grants(nodes, "--restart-guard", "off")
 
 
 def findings(nodes, check, *options):
@@ -81,7 +86,7 @@ def test_the_settings_for_a_cut_off_primary_leave_its_successor_writable(count):
             with pytest.raises(ReplyError, match="NOREPLICAS"):
                 old.command("SET", "cart", "1")
         old.kill()
-        assert grants(nodes)
+        assert grants_when_promoted(nodes)
         assert new.command("SET", "cart", "1") == "OK"
 
 
@@ -105,7 +110,7 @@ def test_doctor_leads_to_an_endpoint_that_can_take_over(server, replica, directo
     assert findings(nodes, "endpoint") == []
     server.kill()
     replica.command("REPLICAOF", "NO", "ONE")
-    assert grants(nodes)
+    assert grants(nodes, "--max-ttl", "5s")
 
 
 def test_doctor_finds_an_endpoint_that_follows_another_primary(server, replica):
@@ -139,7 +144,7 @@ def test_doctor_finds_too_few_sentinels_unless_they_refuse_the_question(server, 
         assert finding["severity"] == "warning" and "NOQUORUM" in finding["means"]
         [size] = findings(nodes, "size")
         assert "one server may fail" not in size["means"]
-        assert "two holders" in size["means"] and "fencing token" in size["advice"]
+        assert "the new primary grants none" in size["means"] and "--end-quarantine" in size["advice"]
         sentinel.command("ACL", "SETUSER", "default", "-sentinel", "+sentinel|get-master-addr-by-name")
         assert findings(nodes, "sentinel") == findings(nodes, "endpoint") == []
         sentinel.command("ACL", "SETUSER", "default", "+@all", ">secret")
@@ -280,13 +285,13 @@ def test_the_check_before_a_failover_finds_a_primary_that_cannot_replicate(serve
     assert " ".join(abort) in findings(server.uri, "reach")[0]["advice"]
 
     server.command(*abort)
-    assert grants(nodes)
+    assert grants_when_promoted(nodes)
     server.command("CONFIG", "SET", "masterauth", "secret")
     assert settings(server) == settings(replica)
     follow(replica, server)
     server.command(*failover)
     until(lambda: "master_link_status:up" in server.command("INFO"))
-    assert grants(nodes)
+    assert grants_when_promoted(nodes)
     assert call(nodes, "acquire", "held").returncode == 75
 
 

@@ -51,7 +51,7 @@ def fail_over(sentinel, primary, replica, nodes):
     until(begins)
     until(lambda: sentinel.command("SENTINEL", "GET-MASTER-ADDR-BY-NAME", "main")[1] == str(replica.port))
     primary.kill()
-    assert call(nodes, "run", "job", "--wait", "1m", "--", "true").returncode == 0
+    assert call(nodes, "run", "job", "--wait", "1m", "--max-ttl", "5s", "--", "true").returncode == 0
 
 
 def test_a_replica_with_two_connections_counts_once():
