@@ -115,6 +115,9 @@ void RedisNode::keep_mark_at(std::string key) {
 
 void RedisNode::watch_mark() {
     const Instant now = env_.event_now();
+    // An address may move to a server that has run for long, with old counters (rule F3).
+    if (const auto& own = mark().own())
+        commands_->count_from(in_us(std::min<Nanos>(own->mark.since, clock_.to_server(now))));
     if (connector_.ready() && !mark_alarm_.armed() && mark().is_watched(quarantined(), now))
         env_.arm(mark_alarm_, now + KeptMark::kBetweenReads);
 }
@@ -133,7 +136,9 @@ void RedisNode::on_reply_to(requests::ExchangeMark, const resp::Value& reply) {
     if (reply.type == resp::Type::error) {
         if (reply.text.starts_with("MOVED ")) suspect_map();
         const ErrorMeaning& meaning = classify(reply.text);
-        return mark().on_error(meaning.forbidden() || meaning.what == ServerError::wrongtype);
+        // A server that has lost its role or the key's slot gets a new connection or key first.
+        return mark().on_error(meaning.forbidden() || meaning.what == ServerError::wrongtype ||
+                               meaning.is_replica() || reply.text.starts_with("MOVED "));
     }
     const KeptMark::News news = mark().on_reply(reply.text);
     if (news.has_changed) {

@@ -34,6 +34,7 @@ bool KeptMark::set_key(std::string key) {
     key_ = std::move(key);
     stored_.clear();
     has_new_key_ = true;
+    is_forbidden_ = false;
     if (own_) own_->is_stored = false;
     return true;
 }

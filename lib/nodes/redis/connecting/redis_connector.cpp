@@ -267,7 +267,13 @@ void RedisConnector::perform(ServerAdmission::Next next) {
         case admit:
             return offer_candidate();
         case fail:
-            return address_failed(std::move(next.cause));
+            if (next.until == Instant{}) return address_failed(std::move(next.cause));
+            // The connection stays, and gets another handshake then.
+            phase_ = Phase::admitting;
+            session_.end_wait();
+            env_.arm(alarm_, next.until);
+            note_failure(std::move(next.cause));
+            return report_failure();
         case impossible:
             return address_failed(bad_reply());
     }

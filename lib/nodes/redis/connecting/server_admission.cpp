@@ -288,7 +288,11 @@ ServerAdmission::Next ServerAdmission::on_mark_error(std::string_view error, Ins
         decided_->mark.granted |= decided_->mark.state == protocol::ServerMark::State::probation;
         return follow_mark(now);
     }
-    return {.action = Next::Action::fail, .cause = cause_of(error)};
+    // A fleet must not reconnect again and again while a cluster is down (rule N23).
+    const bool keeps_connection = meaning.what == ServerError::cluster;
+    return {.action = Next::Action::fail,
+            .cause = cause_of(error),
+            .until = keeps_connection ? now + KeptMark::kBetweenReads : Instant{}};
 }
 
 ServerAdmission::Next ServerAdmission::go_without_mark() {
