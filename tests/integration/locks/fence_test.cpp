@@ -60,6 +60,7 @@ TEST(Fences, need_a_second_round_only_where_the_counters_stand_apart) {
     ASSERT_EQ(servers[0]->command({"SET", kCounter, std::to_string(now - 100)}), "OK");
     ASSERT_EQ(servers[1]->command({"SET", kCounter, std::to_string(now)}), "OK");
     LockService service = service_on(uris_of(servers));
+    ASSERT_TRUE(all_become_ready(service));  // The first contact runs a script too.
     const auto scripts_of_an_acquire = [&](const std::string& resource, std::uint64_t fence) {
         const long before = scripts_run(servers);
         auto lock = service.try_acquire(resource, {.ttl = 30s}).get();
@@ -183,12 +184,29 @@ TEST(Fences, a_user_that_may_not_write_the_counter_gets_no_lock) {
 // The permissions of docs/operations/permissions.md.
 TEST(Fences, need_no_more_than_the_documented_rights) {
     RedisServer server;
-    ASSERT_EQ(server.command({"ACL",     "SETUSER",   "locks", "on",
-                              ">pw",     "resetkeys", "~r",    "~quorumlock:fence:*",
-                              "-@all",   "+ping",     "+set",  "+get",
-                              "+incr",   "+del",      "+pttl", "+pexpire",
-                              "+time",   "+evalsha",  "+eval", "+script|load",
-                              "+client", "+info"}),
+    ASSERT_EQ(server.command({"ACL",
+                              "SETUSER",
+                              "locks",
+                              "on",
+                              ">pw",
+                              "resetkeys",
+                              "~r",
+                              "~quorumlock:fence:*",
+                              "-@all",
+                              "+ping",
+                              "+set",
+                              "+get",
+                              "+incr",
+                              "+del",
+                              "+pttl",
+                              "+pexpire",
+                              "+time",
+                              "+evalsha",
+                              "+eval",
+                              "+script|load",
+                              "+client",
+                              "+info",
+                              "~quorumlock:restarts*"}),
               "OK");
     LockService service = service_on({"redis://locks:pw@" + server.label()});
     auto lock = service.try_acquire("r", {.ttl = 30s}).get();

@@ -121,6 +121,8 @@ TEST_F(RealHiccup, calls_outlast_paused_writes) {
 }
 
 TEST_F(RealHiccup, calls_outlast_a_replica_at_an_ip_address) {
+    // A quarantine after a promotion lasts for over 15 s, which no call without a wait outlasts.
+    locks = service_on({proxy.uri()}, {.restart_guard = RestartGuard::off});
     calls_outlast(
         [&] {
             server.command({"REPLICAOF", "127.0.0.1", std::to_string(free_port())});

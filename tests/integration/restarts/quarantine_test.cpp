@@ -1,8 +1,6 @@
 // Servers that restart without their data, and servers that are named twice. Rules G1 and G2.
 #include <algorithm>
 
-#include <quorumlock/observer.h>
-
 #include "tests/integration/support/five_redis.h"
 #include "tests/support/fault_proxy.h"
 
@@ -96,27 +94,6 @@ TEST_F(QuarantineTest, the_first_start_of_all_works_at_once_unless_strict) {
     EXPECT_TRUE(eventually([&] { return std::ranges::all_of(servers_, votes); }));
 }
 
-TEST_F(QuarantineTest, the_first_start_is_reported_once) {
-    struct Notices final : Observer {
-        void on_notice(const NoticeEvent& event) override { lines.emplace_back(event.resource); }
-        std::vector<std::string> lines;
-    };
-    const auto notices = std::make_shared<Notices>();
-    {
-        ServiceOptions options = quarantined_by(RestartGuard::automatic);
-        options.observer = notices;
-        LockService service = service_on(uris_of(servers_), options);
-        for (int i = 0; i < 3; ++i) EXPECT_TRUE(is_ok(service.try_acquire("r").get()));
-        // This is not a first start any more, so it is quarantined, without a notice.
-        server(0).restart();
-        EXPECT_TRUE(
-            eventually([&] { return info_of(service, server(0).label()).quarantined > 0s; }));
-        EXPECT_TRUE(is_ok(service.acquire("r", {.ttl = 10s, .wait = 10s}).get()));
-    }
-    ASSERT_EQ(notices->lines.size(), 1U);
-    EXPECT_NE(notices->lines[0].find("all servers that replied have just"), std::string::npos);
-}
-
 TEST_F(QuarantineTest, an_application_may_start_before_its_servers) {
     for (const auto& one : servers_) one->kill9();
     LockService service = service_on(uris_of(servers_), quarantined_by(RestartGuard::automatic));
@@ -126,17 +103,20 @@ TEST_F(QuarantineTest, an_application_may_start_before_its_servers) {
     EXPECT_TRUE(is_ok(waiting.get())) << "no quarantine, which lasts 61 s";
 }
 
-TEST_F(QuarantineTest, the_only_server_goes_on_after_a_restart_unless_strict) {
+TEST_F(QuarantineTest, the_only_server_grants_nothing_after_a_restart_unless_the_guard_is_off) {
     const std::vector<std::string> one{server(0).uri()};
     LockService service = service_on(one, quarantined_by(RestartGuard::automatic));
     LockService strict = service_on(one, quarantined_by(RestartGuard::strict));
+    LockService careless = service_on(one, quarantined_by(RestartGuard::off));
     ASSERT_TRUE(is_ok(service.try_acquire("before").get()));
     server(0).restart();
-    EXPECT_TRUE(is_ok(service.acquire("s", {.ttl = 30s, .wait = 10s}).get()));
-    ASSERT_TRUE(eventually([&] { return info_of(strict, server(0).label()).quarantined > 0s; }));
-    auto stolen = strict.try_acquire("r").get();
-    ASSERT_TRUE(fails_with(Errc::no_quorum, stolen));
-    EXPECT_TRUE(says(stolen.error(), {"and may have lost its locks"}));
+    EXPECT_TRUE(is_ok(careless.acquire("s", {.ttl = 30s, .wait = 10s}).get()));
+    for (LockService* each : {&service, &strict}) {
+        ASSERT_TRUE(eventually([&] { return info_of(*each, server(0).label()).quarantined > 0s; }));
+        auto stolen = each->try_acquire("r").get();
+        ASSERT_TRUE(fails_with(Errc::no_quorum, stolen));
+        EXPECT_TRUE(says(stolen.error(), {"and may have lost its locks"}));
+    }
 }
 
 // All servers restart at once, as after a power failure, with the data kept by `appendfsync

@@ -208,7 +208,6 @@ class AclKinds : public Acl, public ::testing::WithParamInterface<std::tuple<int
     LockService connect(const std::string& label = "") const {
         ServiceOptions options;
         options.label = label;
-        options.on_warning = [](std::string_view) {};  // The servers are new.
         options.node_timeout = options.connect_timeout = 10s;
         return LockService::open(nodes(), options).value();
     }
@@ -455,6 +454,16 @@ TEST_F(Acl, applications_with_patterns_of_their_own_cannot_reach_each_other) {
     EXPECT_EQ(set("quorumlock:fence:{orders:1}"), "NO");
 }
 
+TEST_F(Acl, doctor_names_client_list_for_a_server_with_replicas) {
+    take_away("+client|list");
+    const RedisServer replica({.replica_of = server(0).port()});
+    ASSERT_TRUE(eventually([&] {
+        return server(0).command({"INFO", "replication"}).contains("state=online");
+    }));
+    EXPECT_THAT(doctor(nodes(), {"--resource", "orders:1"}).out, HasSubstr("lacks +client|list"));
+    EXPECT_EQ(with_nodes({"run", "orders:1", "--", "true"}).how, "exit code 0");
+}
+
 struct Lack {
     std::string permission;
     std::string severity;
@@ -528,7 +537,7 @@ std::string name_of(const ::testing::TestParamInfo<Lack>& lack) {
 INSTANTIATE_TEST_SUITE_P(, AclLack, ::testing::ValuesIn(kLacks), name_of);
 
 TEST(AclPage, each_permission_of_it_is_tried) {
-    std::vector<std::string> tried, listed;
+    std::vector<std::string> tried{"+client|list"}, listed;  // That one has a test of its own.
     for (const Lack& lack : kLacks) tried.push_back(lack.permission);
     for (const std::string& word : documented_acl()) {
         if (word.starts_with('+')) listed.push_back(word);

@@ -25,6 +25,12 @@ class NewPassword : public ::testing::Test {
         EXPECT_TRUE(locks.acquire("next", kPatient).get());
         EXPECT_TRUE(lock.extend(std::chrono::seconds(30)).get());
     }
+    /// After a restart, the server grants no new lock, but holders continue.
+    void expect_to_extend() {
+        EXPECT_TRUE(
+            eventually([&] { return lock.extend(std::chrono::seconds(30)).get().has_value(); },
+                       std::chrono::seconds(20)));
+    }
 
     static constexpr AcquireOptions kPatient{.wait = std::chrono::seconds(10)};
     RedisServer server{{.config = {"user app on >first ~* &* +@all"}}};
@@ -67,7 +73,7 @@ TEST_F(NewPassword, a_server_that_was_down_gets_the_former_one_if_it_refuses_it)
     EXPECT_TRUE(locks.set_password("wrong").get());
     EXPECT_TRUE(locks.set_password("wrong too").get());
     server.restart();
-    EXPECT_TRUE(locks.acquire("next", kPatient).get());
+    expect_to_extend();
 }
 
 TEST_F(NewPassword, a_server_that_refuses_both_gets_the_new_one_again) {
@@ -77,9 +83,11 @@ TEST_F(NewPassword, a_server_that_refuses_both_gets_the_new_one_again) {
     while (locks.nodes().get().value()[0].ready) std::this_thread::yield();
     EXPECT_TRUE(locks.set_password("third").get());
     server.restart();  // with the password "first"
-    ASSERT_FALSE(locks.acquire("next", {.wait = std::chrono::seconds(2)}).get());
+    const auto refused = locks.acquire("next", {.wait = std::chrono::seconds(2)}).get();
+    ASSERT_FALSE(refused);
+    EXPECT_THAT(refused.error().to_string(), ::testing::HasSubstr("WRONGPASS"));
     accept_only("third");
-    EXPECT_TRUE(locks.acquire("next", {.wait = std::chrono::seconds(20)}).get());
+    expect_to_extend();
 }
 
 TEST_F(NewPassword, is_judged_although_the_connection_was_dropped_silently) {

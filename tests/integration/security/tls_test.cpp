@@ -390,7 +390,7 @@ TEST_F(TlsTest, the_command_takes_rediss) {
     const std::string said = "its certificate is not checked (verify=none)";
     EXPECT_NE(loose.err.find(said), std::string::npos) << loose.err;
     EXPECT_EQ(loose.err.find(said), loose.err.rfind(said)) << "once";
-    EXPECT_EQ(loose.lines_of_err(), 2U) << "and that the server has just started";
+    EXPECT_EQ(loose.lines_of_err(), 1U) << loose.err;
     const CliEnd bad = cli({"--nodes", "rediss://h?ca=/none/at/all", "nodes"});
     EXPECT_EQ(bad.how, "exit code 64");
     EXPECT_NE(bad.err.find("ca: cannot read /none/at/all"), std::string::npos) << bad.err;
