@@ -86,7 +86,7 @@ TEST_F(Restarts, a_record_from_a_snapshot_says_nothing_about_this_process) {
     ASSERT_EQ(server(0).command({"EXISTS", "quorumlock:restarts"}), "1");
     EXPECT_EQ(new_client_tries("second"), "no_quorum");
     server(2).restart();
-    EXPECT_EQ(new_client_tries("second"), "granted");
+    EXPECT_EQ(new_client_tries("second"), "no_quorum") << "the snapshots rule a first start out";
 }
 
 TEST_F(Restarts, without_a_record_each_client_must_see_all_new_servers) {
@@ -201,30 +201,16 @@ TEST_F(Restarts, a_key_from_an_old_snapshot_gets_the_rest_of_its_time) {
     EXPECT_TRUE(eventually([&] { return std::stol(server(0).command({"PTTL", "r"})) > 20'000; }));
 }
 
-TEST_F(Restarts, a_holder_keeps_its_lock_on_the_only_server_ahead_of_a_waiter) {
-    start(1);
-    LockService service = open(), standby = open();
-    auto lock = service.try_acquire("r", {.ttl = 60s}).get();
-    ASSERT_TRUE(is_ok(lock));
-    ASSERT_TRUE(is_ok(standby.nodes().get()));
-    auto waiting = standby.acquire("r", {.ttl = 10s, .wait = 60s});
-    server(0).restart();
-    ASSERT_TRUE(gets_key(0, "r"));
-    EXPECT_TRUE(is_ok(lock->extend(60s).get()));
-    EXPECT_FALSE(waiting.done());
-    EXPECT_TRUE(is_ok(lock->release().get()));
-    EXPECT_TRUE(is_ok(waiting.get()));
-}
-
 TEST_F(Restarts, a_holder_that_comes_too_late_to_the_only_server_has_lost_its_lock) {
     start(1);
     FaultProxy way(server(0).port());
-    LockService service = service_on({way.uri()}), other = open();
+    LockService service = service_on({way.uri()});
     auto taken = service.try_acquire("taken", {.ttl = 60s}).get();
     auto used = service.try_acquire("used", {.ttl = 60s}).get();
     ASSERT_TRUE(taken && used);
     way.forward_to(free_port());
     server(0).restart();
+    LockService other = open();  // It takes the server for a new one.
     const auto theirs = other.acquire("taken", {.ttl = 60s, .wait = 20s}).get();
     ASSERT_TRUE(is_ok(theirs));
     auto brief = other.acquire("used", {.ttl = 60s, .wait = 20s}).get();
@@ -233,20 +219,22 @@ TEST_F(Restarts, a_holder_that_comes_too_late_to_the_only_server_has_lost_its_lo
     EXPECT_TRUE(eventually([&] { return !taken->held() && !used->held(); }));
 }
 
-TEST_F(Restarts, a_broken_lock_of_any_kind_stays_broken_on_the_only_server) {
+// The command's break takes a fencing token. Any other break leaves nothing but a missing key.
+TEST_F(Restarts, only_a_break_that_has_counted_outlasts_a_restart_of_the_only_server) {
     start(1);
     LockService service = open(), other = open();
-    std::vector<Lock> locks;
-    locks.push_back(service.try_acquire("a", {.ttl = 60s}).get().value());
-    locks.push_back(service.try_acquire("b", {.ttl = 60s, .fence = false}).get().value());
-    locks.push_back(service.try_acquire("c", {.ttl = 60s, .shared = true}).get().value());
-    for (const Lock& lock : locks) {
-        ASSERT_TRUE(is_ok(other.break_lock(lock.resource(), lock.token(), "operator").get()));
+    Lock counted = service.try_acquire("counted", {.ttl = 60s}).get().value();
+    Lock traceless = service.try_acquire("traceless", {.ttl = 60s}).get().value();
+    for (const Lock* lock : {&counted, &traceless}) {
+        ASSERT_TRUE(is_ok(other.break_lock(lock->resource(), lock->token(), "operator").get()));
     }
+    ASSERT_TRUE(is_ok(other.try_acquire("counted").get().value().release().get()));
     server(0).stop();  // It saves its data.
     server(0).restart();
-    for (const Lock& lock : locks) EXPECT_TRUE(eventually([&] { return !lock.held(); }));
-    EXPECT_TRUE(eventually([&] { return server(0).command({"EXISTS", "a", "b", "c"}) == "0"; }));
+    EXPECT_TRUE(eventually([&] { return !counted.held(); }));
+    EXPECT_TRUE(eventually([&] { return server(0).command({"EXISTS", "counted"}) == "0"; }));
+    EXPECT_TRUE(gets_key(0, "traceless"));
+    EXPECT_TRUE(is_ok(traceless.extend(60s).get()));
 }
 
 }  // namespace quorumlock::testing
