@@ -13,6 +13,7 @@
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/quarantine_wait.h"
 #include "tools/cli/common/warnings.h"
 #include "tools/cli/locks/holders.h"
 #include "tools/cli/verbs.h"
@@ -21,7 +22,8 @@ namespace quorumlock::cli {
 namespace {
 
 struct AcquireFlags {
-    std::string resource, ttl, wait = "0";
+    std::string resource, ttl;
+    std::optional<std::string> wait;
     bool shared = false, only_token = false;
 };
 
@@ -47,6 +49,19 @@ void await_missing_votes(LockService& service, const Lock& lock) {
     }
 }
 
+Result<Lock> take_lock(const Context& context, LockService& service, const AcquireFlags& flags,
+                       const AcquireOptions& options, SignalSource& signals,
+                       std::optional<int>& interrupted_by) {
+    std::stop_source stop;
+    const auto attempt = [&] {
+        return wait_interruptibly(service.acquire(flags.resource, options, stop.get_token()), stop,
+                                  signals, interrupted_by);
+    };
+    if (flags.wait) return attempt();
+    return QuarantineWait(context, service, {{flags.resource}, flags.shared}, /*quiet=*/false)
+        .outlast(attempt, signals, interrupted_by);
+}
+
 int run_acquire(const Context& context, const AcquireFlags& flags) {
     auto settings = context.settings();
     if (!settings) return context.fail("acquire", settings.error());
@@ -54,7 +69,7 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
     if (!checked) return context.fail("acquire", checked.error());
     auto ttl = parse_ttl(flags.ttl, settings->service);
     if (!ttl) return context.fail("acquire", ttl.error());
-    auto wait = parse_wait(flags.wait);
+    auto wait = parse_wait(flags.wait.value_or("0"));
     if (!wait) return context.fail("acquire", wait.error());
 
     SignalSource signals({SIGINT, SIGTERM, SIGHUP, SIGQUIT});
@@ -63,16 +78,11 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
     auto service =
         detail::open_watched(settings->nodes, settings->service, {}, false, {}, this_script());
     if (!service) return context.fail("acquire", service.error());
-    std::stop_source stop;
     std::optional<int> interrupted_by;
-    auto lock = wait_interruptibly(service->acquire(flags.resource,
-                                                    {.ttl = *ttl,
-                                                     .wait = *wait,
-                                                     .renew = {},
-                                                     .fence = context.fence,
-                                                     .shared = flags.shared},
-                                                    stop.get_token()),
-                                   stop, signals, interrupted_by);
+    auto lock = take_lock(
+        context, *service, flags,
+        {.ttl = *ttl, .wait = *wait, .renew = {}, .fence = context.fence, .shared = flags.shared},
+        signals, interrupted_by);
     // If the lock was acquired meanwhile, this releases it.
     if (interrupted_by) return exit_code_after(*interrupted_by);
     if (lock || (*wait > Nanos{0} && !context.json)) warnings.show();
@@ -168,8 +178,10 @@ void add_acquire(CLI::App& app, Context& context) {
     verb->add_option("RESOURCE", flags->resource, "the lock's name, 1..4096 bytes")->required();
     verb->add_option("--ttl", flags->ttl, "how long the lock is held, 10ms..24h [30s]")
         ->type_name("DURATION");
-    verb->add_option("--wait", flags->wait,
-                     "how long to wait while another holder has the lock, or forever [0]")
+    verb->add_option_function<std::string>(
+            "--wait", [flags](const std::string& text) { flags->wait = text; },
+            "how long to wait while another holder has the lock, or forever [only for a "
+            "quarantine, up to 2m]")
         ->type_name("DURATION");
     verb->add_flag("--shared", flags->shared,
                    "for a reader: readers share the lock, and a client without it has it alone");

@@ -17,6 +17,7 @@
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/interruptible.h"
 #include "tools/cli/common/output.h"
+#include "tools/cli/common/quarantine_wait.h"
 #include "tools/cli/run/once_per.h"
 #include "tools/cli/verbs.h"
 
@@ -140,6 +141,10 @@ std::optional<std::string> held_by_caller(const RunFlags& flags, LockService& se
     }
 }
 
+WantedLocks wanted_by(const RunFlags& flags) {
+    return {flags.names(), flags.shared, flags.slots, std::max(flags.permits, 1)};
+}
+
 bool has_terminal() {
     return Descriptor(::open("/dev/tty", O_RDONLY | O_CLOEXEC | O_NONBLOCK)).get() >= 0;
 }
@@ -167,6 +172,17 @@ std::vector<Reminder> reminders_of(const Context& context, const RunPlan& plan,
     return all;
 }
 
+std::optional<Error> check_before_acquire(const RunPlan& plan, const RunFlags& flags,
+                                          LockService& service) {
+    if (const auto outer = held_by_caller(flags, service)) {
+        return Error(Errc::invalid_argument, "this command already runs under the lock " + *outer +
+                                                 "; leave out the inner quorumlock");
+    }
+    if (plan.min_hold > Nanos{0} && !detail::ServiceRef(service).can_swap())
+        return Error(Errc::unsupported, "--min-hold needs Redis or Valkey servers");
+    return std::nullopt;
+}
+
 /// Returns the exit code. --quiet hides another holder, unless that makes a job miss its period.
 int report_refusal(const Context& context, const RunPlan& plan, const RunFlags& flags,
                    LockService& service, const Error& error) {
@@ -182,15 +198,8 @@ int report_refusal(const Context& context, const RunPlan& plan, const RunFlags& 
 std::optional<int> take_locks(const Context& context, const RunPlan& plan, const RunFlags& flags,
                               LockService& service, Refusals& refusals, const Meanwhile& meanwhile,
                               Taken& taken) {
-    if (const auto outer = held_by_caller(flags, service)) {
-        return context.usage(context.chosen_verb, "this command already runs under the lock " +
-                                                      *outer + "; leave out the inner quorumlock");
-    }
-
-    if (plan.min_hold > Nanos{0} && !detail::ServiceRef(service).can_swap()) {
-        return context.fail(context.chosen_verb,
-                            Error(Errc::unsupported, "--min-hold needs Redis or Valkey servers"));
-    }
+    if (const auto wrong = check_before_acquire(plan, flags, service))
+        return context.fail(context.chosen_verb, *wrong);
 
     std::stop_source stop;
     std::optional<int> interrupted_by;
@@ -217,12 +226,17 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
         return wait_interruptibly(std::move(asked), stop, meanwhile.signals, interrupted_by,
                                   reminders, stops);
     };
-    auto locks =
-        plan.once_per > Nanos{0}
-            ? lock_of_turn(wait(detail::begin_job(service, flags.resource, plan.once_per,
-                                                  once_options_of(plan, flags), stop.get_token())),
-                           taken)
-            : acquire_for(context, service, plan, flags, stop.get_token(), wait);
+    const auto attempt = [&] {
+        if (plan.once_per == Nanos{0})
+            return acquire_for(context, service, plan, flags, stop.get_token(), wait);
+        return lock_of_turn(wait(detail::begin_job(service, flags.resource, plan.once_per,
+                                                   once_options_of(plan, flags), stop.get_token())),
+                            taken);
+    };
+    auto locks = flags.wait.empty() && plan.acquire.wait == Nanos{0}
+                     ? QuarantineWait(context, service, wanted_by(flags), flags.quiet)
+                           .outlast(attempt, meanwhile.signals, interrupted_by, stops)
+                     : attempt();
     if (interrupted_by) return exit_code_after(*interrupted_by);
     if (!locks) {
         const bool contended = locks.error().code() == Errc::contended;
