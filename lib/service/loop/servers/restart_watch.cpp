@@ -18,7 +18,11 @@ void RestartWatch::on_handshake(int node, const nodes::ServerIdentity& identity)
     watching_ = true;
     // The server may have missed an entry, and the others may know more about its quarantine.
     must_share_ = must_share_ || !context_.life.is_connecting();
-    if (!identity.again && !identity.run_id.empty()) may_lack_keys_.add(node);
+    if (identity.again || identity.run_id.empty()) return;
+    // A call may reach the only server before update(), and must not take a missing key for a loss.
+    if (context_.servers().quarantines().trusts_holders() && context_.life.keeps_locks())
+        return restorer_.restore_all(node);
+    may_lack_keys_.add(node);
 }
 
 void RestartWatch::on_record(int node, std::span<const nodes::RecordEntry> record) {
