@@ -1,5 +1,5 @@
-// What the command reports if a server is named twice, or if all servers have just started. Rules
-// G1 and G2.
+// What the command does if a server is named twice, has just started, or is quarantined. Rules G1,
+// G2 and G12.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -66,21 +66,68 @@ TEST_F(CliServers, nodes_waits_for_a_distant_server) {
     EXPECT_EQ(cli(args).how, "exit code 1");
 }
 
-TEST_F(CliServers, a_first_start_works_at_once_and_nodes_says_so_once) {
+TEST_F(CliServers, a_first_start_works_at_once_and_without_a_note) {
     const std::string nodes = joined(uris_of(servers_));
     const CliEnd table = cli({"--nodes", nodes, "nodes"});
     EXPECT_EQ(table.how, "exit code 0");
-    EXPECT_EQ(table.lines_of_err(), 1U) << table.err;
-    EXPECT_THAT(table.err, HasSubstr("all servers that replied have just"));
+    EXPECT_EQ(table.err, "");
     EXPECT_EQ(cli({"--nodes", nodes, "acquire", "x"}).how, "exit code 0");
-    EXPECT_EQ(cli({"--nodes", nodes, "nodes"}).err, "") << "the first start is on record";
     const auto others = start_servers(3);
     auto object = cli({"--nodes", joined(uris_of(others)), "nodes", "--json"}).json();
     EXPECT_EQ(object["ready"], 3);
-    ASSERT_EQ(object["notices"].size(), 1U);
+    EXPECT_FALSE(object.contains("notices"));
     const CliEnd strict = cli({"--nodes", nodes, "--restart-guard", "strict", "nodes", "--json"});
     EXPECT_EQ(strict.how, "exit code 69");
     EXPECT_FALSE(strict.json().contains("notices"));
+}
+
+class CliQuarantine : public ::testing::Test {
+  protected:
+    /// A quarantine outlasts the test.
+    static CliEnd on(const RedisServer& server, std::vector<std::string> args) {
+        args.insert(args.begin(),
+                    {"--nodes", server.uri(), "--max-ttl", "1h", "--connect-timeout", "20s"});
+        return cli(args);
+    }
+    void restart_with_data() {
+        EXPECT_EQ(server_.command({"SAVE"}), "OK");
+        server_.restart();
+    }
+    static bool is_in_sync(const RedisServer& replica) {
+        return replica.command({"INFO", "replication"}).contains("master_link_status:up");
+    }
+
+    RedisServer server_{RedisOptions{.config = {"repl-diskless-sync-delay 0"}}};
+};
+
+TEST_F(CliQuarantine, a_lock_that_is_held_is_not_awaited) {
+    ASSERT_EQ(on(server_, {"acquire", "x", "--ttl", "10m"}).how, "exit code 0");
+    restart_with_data();
+    EXPECT_EQ(on(server_, {"run", "x", "--", "true"}).how, "exit code 75");
+}
+
+TEST_F(CliQuarantine, a_second_one_is_not_ended_if_the_first_was_still_running) {
+    ASSERT_EQ(on(server_, {"nodes"}).how, "exit code 0");
+    for (int restarts = 0; restarts < 2; ++restarts) {
+        restart_with_data();
+        ASSERT_EQ(on(server_, {"nodes"}).how, "exit code 69");
+    }
+    EXPECT_EQ(on(server_, {"nodes", "--end-quarantine"}).how, "exit code 1");
+    EXPECT_EQ(on(server_, {"nodes"}).how, "exit code 69");
+}
+
+TEST_F(CliQuarantine, it_is_not_ended_if_the_former_primary_has_granted_more) {
+    ASSERT_EQ(on(server_, {"nodes"}).how, "exit code 0");
+    const RedisServer next(
+        {.config = {"repl-diskless-sync-delay 0"}, .replica_of = server_.port()});
+    ASSERT_TRUE(eventually([&] { return is_in_sync(next); }));
+    ASSERT_EQ(next.command({"REPLICAOF", "NO", "ONE"}), "OK");
+    ASSERT_EQ(on(server_, {"acquire", "x"}).how, "exit code 0");
+    EXPECT_THAT(on(next, {"nodes", "--end-quarantine"}).err, HasSubstr("was not found"));
+    ASSERT_EQ(server_.command({"REPLICAOF", "127.0.0.1", std::to_string(next.port())}), "OK");
+    ASSERT_TRUE(eventually([&] { return is_in_sync(server_); }));
+    EXPECT_THAT(on(next, {"nodes", "--end-quarantine"}).err, HasSubstr("full resynchronization"));
+    EXPECT_EQ(on(next, {"nodes"}).how, "exit code 69");
 }
 
 }  // namespace

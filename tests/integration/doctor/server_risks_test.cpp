@@ -65,8 +65,8 @@ TEST(ServerRisks, the_command_warns_unless_it_is_quiet_and_keeps_json_valid) {
     const RedisServer server(evicting_server());
     const std::map<std::string, std::string> nodes{{"QUORUMLOCK_NODES", server.uri()}};
     const CliEnd run = cli({"run", "a", "--", "true"}, nodes);
-    EXPECT_THAT(run.err, AllOf(HasSubstr("volatile-lru"), HasSubstr("--restart-guard")));
-    EXPECT_EQ(run.lines_of_err(), 2U) << run.err;
+    EXPECT_THAT(run.err, HasSubstr("volatile-lru"));
+    EXPECT_EQ(run.lines_of_err(), 1U) << run.err;
     EXPECT_EQ(cli({"run", "a", "--quiet", "--", "true"}, nodes).err, "");
 
     const CliEnd taken = cli({"acquire", "a", "--json", "--restart-guard", "off"}, nodes);
