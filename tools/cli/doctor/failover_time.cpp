@@ -97,7 +97,8 @@ std::string longer_ttl_advice(Nanos failover, Nanos max_ttl) {
     const std::string text = format_duration(ttl);
     return "give your jobs and locks --ttl " + text +
            (ttl > max_ttl ? ", and all programs --max-ttl " + text : "") +
-           " (a holder that dies then blocks its lock for that long)";
+           " (a holder that dies then blocks its lock for that long" +
+           (ttl > max_ttl ? ", and each quarantine lasts longer)" : ")");
 }
 
 }  // namespace
