@@ -1,4 +1,5 @@
 // When a server refuses a command. The checks are in the server's order.
+#include <algorithm>
 #include <string>
 
 #include <quorumlock/node.h>
@@ -23,6 +24,7 @@ constexpr std::string_view kMisconf =
 
 bool forbidden(const SimRedisState& state, const CommandRow& row) noexcept {
     return (state.no_kill && row.run == run_client_kill) ||
+           (state.no_client_list && row.run == run_client_list) ||
            (state.no_info && row.run == run_info) ||
            (state.no_tracking && row.run == run_client_tracking);
 }
@@ -31,8 +33,10 @@ std::string noperm(const CommandRow& row) {
     return "NOPERM this user has no permissions to run the '" + std::string(row.name) + "' command";
 }
 
-/// This user may use SET on locks, but not on fencing counters.
+/// This user may use locks, but not the mark, or not SET on fencing counters.
 bool forbidden_key(const SimRedisState& state, const CommandRow& row, const Words& words) noexcept {
+    const auto is_mark = [](std::string_view key) { return key.contains(kMarkKey); };
+    if (state.no_mark && std::ranges::any_of(keys_of(row, words), is_mark)) return true;
     return state.no_counters && row.run == run_set &&
            words[1].find(nodes::kCounterPrefix) != std::string_view::npos;
 }

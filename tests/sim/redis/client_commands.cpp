@@ -1,4 +1,5 @@
 #include <algorithm>
+#include <format>
 #include <string>
 
 #include "tests/sim/redis/errors_said.h"
@@ -48,6 +49,24 @@ void run_client_setname(Call& call) {
 void run_client_getname(Call& call) {
     if (call.client.name.empty()) return call.reply.null();
     call.reply.bulk(call.client.name);
+}
+
+/// Lists only replicas, and of each only its first fields.
+void run_client_list(Call& call) {
+    constexpr WallMicros kSecond = 1'000'000;
+    const Words& words = call.words;
+    if (words.size() != 4 || !is_word(words[2], "type") || !is_word(words[3], "replica"))
+        return call.reply.error(said::kSyntax);
+    const SimRedisState& state = call.server.state;
+    const WallMicros now = call.server.now();
+    const std::int64_t age = now / kSecond - state.replicas_since.value_or(now) / kSecond;
+    std::string text;
+    for (int replica = 0; replica < state.replicas; ++replica) {
+        text += std::format(
+            "id={0} addr=127.0.0.1:{0} laddr=127.0.0.1:6379 fd=8 name= age={1} idle=0 flags=S\n",
+            50'000 + replica, age);
+    }
+    call.reply.bulk(text);
 }
 
 void run_client_kill(Call& call) {

@@ -25,6 +25,7 @@ constexpr CommandRow kCommandRows[] = {
     {"client|setname", 3, kNoScript | kLoading | kStale, run_client_setname},
     {"client|getname", 2, kNoScript | kLoading | kStale, run_client_getname},
     {"client|kill", -3, kNoScript | kLoading | kStale, run_client_kill},
+    {"client|list", -2, kNoScript | kLoading | kStale, run_client_list},
     {"client|tracking", -3, kNoScript | kLoading | kStale, run_client_tracking},
     {"client|caching", 3, kNoScript | kLoading | kStale, run_client_caching},
     {"subscribe", -2, kNoScript | kLoading | kStale, run_subscribe},

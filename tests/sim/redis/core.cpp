@@ -209,6 +209,7 @@ void RedisCore::restart(bool keep_data, std::uint64_t run_seed, WallMicros now) 
     if (state.proxy == Proxy::none) clients.clear();
     tracking.clear();
     scripts.clear();
+    state.replicas_since.reset();
     const ProcessIdentity former = identity;
     identity = ProcessIdentity(run_seed, now);
     if (keep_data) identity.on_loaded(former);

@@ -20,6 +20,7 @@ void run_client_id(Call& call);
 void run_client_setname(Call& call);
 void run_client_getname(Call& call);
 void run_client_kill(Call& call);
+void run_client_list(Call& call);
 
 // redis_tracking_commands.cpp
 /// Supports all modes except BCAST.

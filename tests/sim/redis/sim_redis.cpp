@@ -85,6 +85,7 @@ void SimRedis::sync(WallMicros now) {
 void SimRedis::promote() {
     if (!std::exchange(state.readonly, false)) return;
     state.stale = false;
+    state.replicas_since.reset();
     impl_->core.identity.on_promoted();
 }
 
@@ -97,6 +98,11 @@ bool SimRedis::shows_promotion() const {
 }
 
 void SimRedis::serve_replica() { impl_->core.identity.on_replica(); }
+
+void SimRedis::load_script(std::string_view text) {
+    std::string error;
+    QL_CHECK(impl_->core.scripts.load(text, error) != nullptr);
+}
 
 void SimRedis::flush_scripts() { impl_->core.scripts.clear(); }
 

@@ -31,6 +31,9 @@ using WallMicros = std::int64_t;
 /// No expiry.
 constexpr WallMicros kNoExpiry = std::numeric_limits<WallMicros>::max();
 
+/// The key of a server's mark, without a prefix and without a cluster's additions (rule G10).
+inline constexpr std::string_view kMarkKey = "quorumlock:restarts:mark";
+
 /// Why a key went away.
 enum class Gone : std::uint8_t { deleted, expired, overwritten, flushed, crashed };
 
@@ -84,18 +87,20 @@ enum class Proxy : std::uint8_t {
 
 /// The states in which a server refuses commands. Several may apply at once.
 struct SimRedisState {
-    bool loading = false;        ///< -LOADING
-    bool out_of_memory = false;  ///< -OOM for commands that may need more memory
-    bool readonly = false;       ///< -READONLY, role: slave in INFO
-    bool busy = false;           ///< -BUSY: a script blocks the server
-    bool misconf = false;        ///< -MISCONF
-    bool no_replicas = false;    ///< -NOREPLICAS: fewer than min-replicas-to-write
-    bool stale = false;          ///< With readonly: -MASTERDOWN, the link to its primary is down
-    bool no_kill = false;        ///< -NOPERM for CLIENT KILL
-    bool no_info = false;        ///< -NOPERM for INFO
-    bool no_tracking = false;    ///< -NOPERM for CLIENT TRACKING
-    bool no_channels = false;    ///< -NOPERM for any SUBSCRIBE; existing subscriptions stay
-    bool no_counters = false;    ///< -NOPERM for SET of a fencing counter, as by an ACL selector
+    bool loading = false;         ///< -LOADING
+    bool out_of_memory = false;   ///< -OOM for commands that may need more memory
+    bool readonly = false;        ///< -READONLY, role: slave in INFO
+    bool busy = false;            ///< -BUSY: a script blocks the server
+    bool misconf = false;         ///< -MISCONF
+    bool no_replicas = false;     ///< -NOREPLICAS: fewer than min-replicas-to-write
+    bool stale = false;           ///< With readonly: -MASTERDOWN, the link to its primary is down
+    bool no_kill = false;         ///< -NOPERM for CLIENT KILL
+    bool no_info = false;         ///< -NOPERM for INFO
+    bool no_client_list = false;  ///< -NOPERM for CLIENT LIST
+    bool no_tracking = false;     ///< -NOPERM for CLIENT TRACKING
+    bool no_channels = false;     ///< -NOPERM for any SUBSCRIBE; existing subscriptions stay
+    bool no_counters = false;     ///< -NOPERM for SET of a fencing counter, as by an ACL selector
+    bool no_mark = false;         ///< -NOPERM for the server's mark, as with an ACL before 0.3.0
     /// Older than tracking: knows neither CLIENT TRACKING nor CLIENT CACHING.
     bool old = false;
     /// As from Redis 7.2 on: tracking remembers the keys that a script reads, not all its keys.
@@ -114,8 +119,11 @@ struct SimRedisState {
     std::optional<int> shared_database;
     std::string password;  ///< empty: no password needed
     std::size_t max_clients = 10000;
-    int replicas = 0;                      ///< connected_slaves in INFO
-    int syncs = 0;                         ///< sync_full in INFO
+    int replicas = 0;  ///< connected_slaves in INFO
+    int syncs = 0;     ///< sync_full in INFO
+    /// When the replicas connected, for CLIENT LIST. Empty: just now. A promotion and a restart
+    /// empty it, because they disconnect all replicas.
+    std::optional<WallMicros> replicas_since;
     std::optional<SentinelView> sentinel;  ///< With it, the server has the command SENTINEL.
     /// For CLUSTER SLOTS: a primary, and then its replicas. An empty peer begins the next shard.
     std::vector<KnownPeer> shard;
@@ -178,6 +186,7 @@ class SimRedis {
     void promote();
     /// The first replica connects, or a backup is made.
     void serve_replica();
+    void load_script(std::string_view text);
     void flush_scripts();
     bool has_script(std::string_view sha) const;
     bool delete_key(std::string_view key, WallMicros now);

@@ -52,5 +52,38 @@ TEST_F(SimRedisRestart, data_is_lost_or_kept_and_scripts_are_always_forgotten) {
     EXPECT_EQ(say({"EXISTS", "k"}), ":0\r\n");
 }
 
+TEST_F(SimRedisRestart, a_served_probation_outlives_flushall_but_not_its_process) {
+    const auto has_served = [this] {
+        return say({"EVALSHA", nodes::kProbationSha, "0"})[0] == '$';
+    };
+    EXPECT_FALSE(has_served());
+    redis.load_script(nodes::kProbationScript);
+    say({"FLUSHALL"});
+    EXPECT_TRUE(has_served());
+    redis.restart(true, 8, now);
+    redis.accept(now);
+    EXPECT_FALSE(has_served());
+}
+
+TEST_F(SimRedisRestart, a_key_without_an_expiry_returns_with_its_snapshot) {
+    say({"SET", "mark", "old"});
+    redis.save();
+    say({"SET", "mark", "new"});
+    redis.restart(false, 8, now);
+    redis.load(now);
+    redis.accept(now);
+    EXPECT_EQ(say({"GET", "mark"}), "$3\r\nold\r\n");
+}
+
+TEST_F(SimRedisRestart, a_promotion_resets_the_age_of_the_replicas) {
+    redis.state.replicas = 1;
+    redis.state.replicas_since = now;
+    now += 90'000'000;
+    EXPECT_THAT(say({"CLIENT", "LIST", "TYPE", "replica"}), HasSubstr(" age=90 "));
+    redis.state.readonly = true;
+    redis.promote();
+    EXPECT_THAT(say({"CLIENT", "LIST", "TYPE", "replica"}), HasSubstr(" age=0 "));
+}
+
 }  // namespace
 }  // namespace quorumlock::sim

@@ -272,6 +272,24 @@ TEST_F(TruthScripts, a_script_goes_by_its_sha_and_is_forgotten_when_flushed) {
     same({"SCRIPT", "EXISTS", sha("not lua")});
 }
 
+TEST_F(TruthScripts, a_served_probation_outlives_flushall) {
+    const Command has_served{"EVALSHA", std::string(nodes::kProbationSha), "0", "mark"};
+    same({"SCRIPT", "FLUSH"});
+    same(has_served);
+    eval(std::string(nodes::kProbationScript), {"0", "mark"});
+    same({"FLUSHALL"});
+    same(has_served);
+}
+
+TEST_F(TruthScripts, a_mark_is_replaced_only_if_it_is_the_expected_one) {
+    const std::string script(nodes::kServerMarkScript);
+    eval(script, {"1", "mark", "", ""});
+    eval(script, {"1", "mark", "", "first"});
+    eval(script, {"1", "mark", "", "second"});
+    eval(script, {"1", "mark", "first", "third"});
+    same({"PTTL", "mark"});
+}
+
 TEST_F(TruthScripts, a_script_sees_the_database_of_its_client) {
     all_same(furniture());
     same({"SELECT", "3"});

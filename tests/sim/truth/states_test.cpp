@@ -43,6 +43,17 @@ TEST_F(TruthState, forbidden_kill_and_info) {
     all_same(catalogue());
 }
 
+TEST_F(TruthState, replicas_are_listed_with_their_age_unless_that_is_forbidden) {
+    const Command list{"CLIENT", "LIST", "TYPE", "replica"};
+    same(list);
+    RespClient replica(real.port());
+    ASSERT_TRUE(replica.send({"SYNC"}));
+    wait_until([&] { return twins.configure(list).contains(" age="); });
+    ASSERT_EQ(twins.configure({"ACL", "SETUSER", "default", "-client|list"}), "OK");
+    twins.sim().state.no_client_list = true;
+    same(list);
+}
+
 TEST_F(TruthState, locks_may_be_set_and_counters_not) {
     furnish();
     ASSERT_EQ(twins.configure({"ACL", "SETUSER", "default", "-set", "(+set ~[^q]*)"}), "OK");
