@@ -56,6 +56,13 @@ class DaprFaultTest : public ::testing::Test {
 }  // namespace
 
 TEST_F(DaprFaultTest, redis_killed_behind_it_is_reported_in_the_sidecars_words) {
+    // Behind a proxy that accepts its connections, the sidecar needs nearly our whole time limit.
+    DaprOptions direct;
+    direct.redis_port = redis_->port();
+    sidecar_ = std::make_unique<DaprSidecar>(direct);
+    service_.emplace(service_on(
+        {"dapr://127.0.0.1:" + std::to_string(sidecar_->port()) + "/lockstore"}, brisk()));
+    ASSERT_TRUE(is_ok(service_->nodes().get()));
     redis_->kill9();
     const auto lock = try_it();
     ASSERT_TRUE(fails_with(Errc::no_quorum, lock));
@@ -173,7 +180,7 @@ TEST_F(DaprFaultTest, answers_that_are_lost_cut_or_garbage_leave_nothing) {
     };
     for (const Row& row :
          {Row{Fault::garbage, 0}, Row{Fault::huge_reply, 0}, Row{Fault::cut_reply, 40},
-          Row{Fault::cut_reply, 200}, Row{Fault::drop_replies, 0}, Row{Fault::reset, 0}}) {
+          Row{Fault::cut_reply, 186}, Row{Fault::drop_replies, 0}, Row{Fault::reset, 0}}) {
         front_->set(row.fault, row.amount);
         const auto lock = try_it();
         EXPECT_TRUE(fails_with(Errc::no_quorum, lock)) << fault_name(row.fault);

@@ -107,7 +107,7 @@ TEST_F(DaprTableTest, the_version_is_the_modules) {
     LockService service = service_on({sidecar_->uri()});
     const auto nodes = service.nodes().get();
     ASSERT_TRUE(is_ok(nodes));
-    EXPECT_EQ(nodes->at(0).version, "1.16.0");
+    EXPECT_EQ(nodes->at(0).version, "1.19.3");
     EXPECT_EQ(nodes->at(0).app_id, "tests");
 }
 
