@@ -170,6 +170,11 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
         stored.since = known.since;
         if (stored.ended < known.since) stored.ended.reset();
     }
+    // A mark never loses this flag. So it was deleted, and a client that found none has dated the
+    // same failover again, although its quarantine is over.
+    if (known.granted && known.state != MarkState::probation && !stored.granted &&
+        stored.state == MarkState::failover && stored.since > known.since)
+        stored.ended = stored.since;
     stored.state = std::max(stored.state, known.state);
     stored.granted |= known.granted;
     stored.lossy |= known.lossy;

@@ -108,9 +108,10 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
 void RedisNode::keep_mark_at(std::string key) {
     if (!mark().set_key(std::move(key)) || !connector_.ready()) return;
     const auto data = connector_.admission().data();
-    if (!mark().own() && data && !quarantined())
-        mark().open(*data, clock_.to_server(env_.event_now()));
-    watch_mark();
+    const auto& own = mark().own();
+    if (data && !quarantined() && (!own || own->mark.shows_loss()))
+        mark().open(*data, own ? Nanos(own->mark.since) : clock_.to_server(env_.event_now()));
+    exchange_mark();  // Until then, a new client takes a former replica for just promoted.
 }
 
 void RedisNode::watch_mark() {
