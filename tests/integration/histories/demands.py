@@ -22,6 +22,7 @@ Each line of a file *.events is `BEGIN END KIND NAME TOKEN TEXT`, with nanosecon
     outage       a restart or failover of a primary, until clients can reach the new one
     ended        a planned one, until the command has ended its quarantine
     unended      the same, but the command has refused
+    moved        slots of a cluster were moved, and a quarantine that this has started was ended
     restarted    a crash that lost writes, until all clients can reach the new process. NAME lists the locks of that server.
     promoted     the same, with a failover
     saved        the state to which such a crash goes back had this token in a lock
@@ -56,7 +57,8 @@ BROKEN_DOWNGRADE = "a downgrade whose connection breaks loses the lock (docs/gui
 UNSURE_CLOSE = "without CLIENT KILL, a request that had no reply fails a close for up to two TTLs (docs/limits.md#calls-fail-or-take-longer)"
 REVIVED_KEY = "a server that has lost a release keeps the key for up to one TTL (docs/limits.md#a-lock-is-left-behind)"
 REFUSED_BY_THAT_KEY = "such a key stops the next holder (docs/limits.md#locking-stops-or-a-held-lock-is-lost)"
-LIMITS = (REVIVED_KEY, REFUSED_BY_THAT_KEY, UNSURE_CLOSE, CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
+MOVED_MARK = "a former replica whose highest slot changes can get a quarantine (docs/limits.md#locking-stops-or-a-held-lock-is-lost)"
+LIMITS = (MOVED_MARK, REVIVED_KEY, REFUSED_BY_THAT_KEY, UNSURE_CLOSE, CLOSE_IN_AN_OUTAGE, LEFT_BY_THAT_CLOSE, LONG_OUTAGE, NEW_PROGRAM, BROKEN_DOWNGRADE)
 
 
 class Event(NamedTuple):
@@ -154,11 +156,15 @@ class Run:
                     yield Finding("a grant in a quarantine", grant)
         # A refused command is a fault already.
         lengths = {**QUARANTINES, "ended": BETWEEN_READS, "unended": QUARANTINES["promoted"]}
-        causes = self.of(*lengths)
+        causes, moves = self.of(*lengths), self.of("moved")
         for call in self.of("quarantined"):
-            if not any(cause.begin < call.end and self.undisturbed(cause.end + lengths[cause.kind], call.begin, call.source) < RECOVERY
-                       for cause in causes):
-                yield Finding("a needless quarantine", call)
+            if not any(self.follows(call, cause, lengths[cause.kind]) for cause in causes):
+                # A running program ends it, and the others read that.
+                is_excused = any(self.follows(call, move, 2 * BETWEEN_READS) for move in moves)
+                yield Finding("a needless quarantine", call, MOVED_MARK if is_excused else None)
+
+    def follows(self, call: Event, cause: Event, seconds: float) -> bool:
+        return cause.begin < call.end and self.undisturbed(cause.end + seconds, call.begin, call.source) < RECOVERY
 
     def excuse_for_close(self, close: Event) -> str | None:
         if self.failed_in_an_outage(close):

@@ -13,6 +13,7 @@ from collections.abc import Callable, Iterator, Sequence
 from pathlib import Path
 from typing import Any, NamedTuple
 
+from demands import QUARANTINES
 from deployments import Cluster, Deployment, Place, Replicas, Sentinels, documented_failover
 from project import COMMAND, until
 from redis_servers import HOST, ReplyError, ask, free_port
@@ -116,10 +117,13 @@ class Maintained(Deployment):
                 value = self.cli(primary, "ZRANGEBYSCORE", f"quorumlock:readers:{{{key}}}", str(round(1000 * time.time())), "+inf")
             yield from ((key, token) for token in re.findall(r"(?m)^[0-9a-z]{32}\b", value))
 
+    def run_end_quarantine(self, *options: str) -> subprocess.CompletedProcess[str]:
+        return subprocess.run([COMMAND, "nodes", "--end-quarantine", "--nodes", self.uri, *options],
+                              capture_output=True, text=True, check=False, timeout=120)
+
     def end_quarantine(self, begin: int, *options: str) -> None:
         """The manual's last step of a planned restart or failover, which began at `begin`."""
-        ended = subprocess.run([COMMAND, "nodes", "--end-quarantine", "--nodes", self.uri, *options],
-                               capture_output=True, text=True, check=False, timeout=120)
+        ended = self.run_end_quarantine(*options)
         self.note(begin, "unended" if ended.returncode else "ended", " ".join((ended.stdout + ended.stderr).split()))
 
     def restart_a_replica(self, draw: random.Random) -> None:
@@ -346,6 +350,7 @@ class MaintainedCluster(Maintained, Cluster):
     def switch(self, draw: random.Random) -> None:
         lag, order = lag_of(draw), random.Random(draw.random())
         with self.checked():
+            self.end_the_quarantine_of_a_move()
             for new in order.sample(self.servers, len(self.servers)):
                 found = re.search(r"master_port:(\d+)", self.cli(new, "INFO", "replication"))
                 # A server stands for election only once in four times cluster-node-timeout.
@@ -389,6 +394,17 @@ class MaintainedCluster(Maintained, Cluster):
             time.sleep(draw.uniform(0, pace))
             self.close_slot(*move)
         self.note(begin, "operation", "move " + ", ".join(f"slot {slot} from {old[1]} to {new[1]}" for slot, old, new in moves))
+        with self.topology:
+            self.end_the_quarantine_of_a_move()
+            self.note(begin, "moved", "")
+
+    def end_the_quarantine_of_a_move(self) -> None:
+        """As the manual advises. The command refuses if a running program has ended it meanwhile."""
+        marks = [self.cli(place, "GET", key).split() for place in self.serving()
+                 for key in self.cli(place, "KEYS", f"quorumlock:restarts:mark*{self.cli(place, 'CLUSTER', 'MYID')}*").split()]
+        if any(words[2:3] == ["failover"] and int(words[3]) / 1000 > time.time() - QUARANTINES["promoted"] and
+               not any(word.startswith("ended=") for word in words) for words in marks):
+            self.run_end_quarantine("--skip-former-primary")
 
     def add_or_remove_a_shard(self, draw: random.Random) -> None:
         (self.remove_the_shard if self.added else self.add_a_shard)(random.Random(draw.random()))

@@ -83,6 +83,8 @@ RUNS = {
     "a healthy server is quarantined": ([FAULT], "0 1 2 quarantined -, r 3 4 promoted -"),
     "a program follows the command": ([], "r 1 5 ended -, 0 5 6 quarantined -"),
     "a program does not follow the command": ([FAULT], "r 1 5 ended -, 0 9 10 quarantined -"),
+    "a move starts a quarantine": ([demands.MOVED_MARK], "r 1 5 moved -, 0 5 6 quarantined -"),
+    "nobody ends that quarantine": ([FAULT], "r 1 5 moved -, 0 10 11 quarantined -"),
     "the command refuses": ([FAULT], "r 1 5 unended -, 0 9 10 quarantined -"),
     "a client is stuck": ([FAULT], "r 1 91 stuck -"),
 }
