@@ -3,6 +3,7 @@
 #include <optional>
 #include <utility>
 
+#include "lib/base/error_parts.h"
 #include "lib/service/errors.h"
 
 namespace quorumlock::detail {
@@ -146,6 +147,11 @@ void Releaser::retry_or_fail(OperationState& operation, Release& release) {
     Error error =
         release_error(release.decision(), release.report(), has_handle ? lease.ttl : Nanos{0});
     if (!has_handle) held_.on_token_not_held(lease);
+    if (has_handle && error.code() == Errc::not_held) {
+        error = noting_evictions(
+            std::move(error), lease.met_evictions() ||
+                                  (was_valid(operation, lease) && context_.has_evicting_server()));
+    }
     FailedAttempts& failed = operation.failed_attempts();
     failed.had_key = context_.all_nodes().minus(release.report().votes.no);
     failed.release = release.share_history();
