@@ -197,7 +197,7 @@ TEST_F(OnceTest, last_run_does_not_report_a_run_that_was_too_slow_to_count) {
     EXPECT_TRUE(begin({}, 1h).get()->must_run());
 }
 
-TEST_F(OnceTest, a_run_of_an_old_client_counts_and_joins_the_history) {
+TEST_F(OnceTest, a_run_from_record_run_counts_and_joins_the_history) {
     ASSERT_TRUE(locks.record_run("job", {"old", 1s, 20h}).get());
     EXPECT_EQ(history().last_success.value().by, "old");
     EXPECT_EQ(once()->run.by, "old");
@@ -388,14 +388,14 @@ TEST_F(OnceTest, the_history_shows_only_the_last_run_of_a_key_as_counting) {
     EXPECT_EQ(history().runs.at(2).counts_for, 0s);
 }
 
-TEST_F(OnceTest, an_extra_run_replaces_that_of_an_old_client_whose_clock_is_ahead) {
+TEST_F(OnceTest, an_extra_run_replaces_a_plain_record_whose_clock_is_ahead) {
     ASSERT_TRUE(locks.record_run("job", {"old", 90 * 365 * 24h, 20h}).get());
     ASSERT_TRUE(runs_next_minute({.again = true}));
     EXPECT_TRUE(locks.last_run("job").get().value());
     EXPECT_TRUE(runs_next_minute());
 }
 
-TEST_F(OnceTest, a_run_of_an_old_client_whose_clock_is_behind_counts) {
+TEST_F(OnceTest, a_plain_record_whose_clock_is_behind_counts) {
     const Nanos first = locks.once("job", 1min, [] {}).value().run.started;
     ASSERT_TRUE(locks.record_run("job", {"old", first - 1h, 90s}).get());
     EXPECT_FALSE(runs_next_minute());
