@@ -261,7 +261,8 @@ TEST(DoctorFindings, all_servers_young_is_a_first_start) {
     std::vector<DoctorNode> nodes{server("a", "20"), server("b", "20"), server("c")};
     EXPECT_EQ(not_in_order(judge(nodes, {}), 0), "warning guard") << "c is old";
     nodes[2] = server("c", "3");
-    EXPECT_EQ(not_in_order(judge(nodes, {}), -1), "note guard");
+    EXPECT_EQ(not_in_order(judge(nodes, {}), -1), "");
+    EXPECT_EQ(words(judge(nodes, {}), 0, "guard").find("grants no new"), std::string::npos);
     DoctorTerms strict;
     strict.service.restart_guard = RestartGuard::strict;
     EXPECT_EQ(not_in_order(judge(nodes, strict), 0), "warning guard");
@@ -312,7 +313,9 @@ TEST(DoctorFindings, no_quarantine_is_promised_that_cannot_be_kept) {
     strict.service.restart_guard = RestartGuard::strict;
     const auto promise = HasSubstr("it is quarantined");
     EXPECT_THAT(words(judge({primary("redis", "1")}, strict), 0, "persistence"), promise);
-    EXPECT_THAT(words(judge({server("a")}, {}), 0, "persistence"), ::testing::Not(promise));
+    DoctorTerms off;
+    off.service.restart_guard = RestartGuard::off;
+    EXPECT_THAT(words(judge({server("a")}, off), 0, "persistence"), ::testing::Not(promise));
     for (const char* field : {"uptime_in_seconds", "run_id", "master_replid2"}) {
         const auto findings = judge({without(primary("redis", "1"), field)}, strict);
         EXPECT_THAT(not_in_order(findings, 0), HasSubstr("error persistence")) << field;

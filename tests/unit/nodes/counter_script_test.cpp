@@ -1,4 +1,4 @@
-// What the scripts do with a fencing counter, on a real server. Rules F3, F4, F5 and F7.
+// What the scripts do with a fencing counter, on a real server. Rules F3, F4, F5, F7 and G7.
 #include <chrono>
 #include <cstdint>
 #include <string>
@@ -78,9 +78,9 @@ TEST_F(CounterScript, a_clock_that_is_off_starts_no_counter_unless_it_is_trusted
 }
 
 TEST_F(CounterScript, a_client_in_1970_gets_a_number_from_the_servers_clock) {
-    for (const bool older_client_was_first : {false, true}) {
+    for (const bool has_tiny_counter : {false, true}) {
         server.command({"DEL", "r", "c"});
-        if (older_client_was_first) store(2);
+        if (has_tiny_counter) store(2);
         EXPECT_GE(std::stol(server.command({"EVAL", std::string(kAcquireScript), "2", "r", "c",
                                             "token", "1000000", "20", "0", "1", "120000"})),
                   now);
@@ -122,6 +122,46 @@ TEST_F(CounterScript, a_proposal_behind_the_clock_is_ignored) {
 
 TEST_F(CounterScript, a_proposal_too_far_ahead_is_ignored) {
     EXPECT_LT(acquire({now + 2 * kHour, kHour}), now + kHour);
+}
+
+class RestoreCounterScript : public CounterScript {
+  protected:
+    RestoreCounterScript() { server.command({"SET", "r", token + " a note"}); }
+    bool restores(std::int64_t fence) {
+        return server.command({"EVAL", std::string(kRestoreCounterScript), "2", "r", "c", token,
+                               std::to_string(fence), "2000000"}) == "1";
+    }
+    std::int64_t counter() { return std::stol(server.command({"GET", "c"})); }
+
+    const std::string token = std::string(32, 'a');
+};
+
+TEST_F(RestoreCounterScript, replaces_a_counter_that_is_missing_equal_or_smaller) {
+    EXPECT_TRUE(restores(now));
+    EXPECT_TRUE(restores(now));
+    store(now - 5);
+    EXPECT_TRUE(restores(now));
+    EXPECT_EQ(counter(), now);
+    EXPECT_GT(life_ms(), 1'900'000);
+}
+
+TEST_F(RestoreCounterScript, a_larger_counter_shows_another_holder) {
+    store(now + 1);
+    EXPECT_FALSE(restores(now));
+    EXPECT_EQ(counter(), now + 1);
+}
+
+TEST_F(RestoreCounterScript, needs_the_holders_key) {
+    server.command({"SET", "r", std::string(32, 'b')});
+    EXPECT_FALSE(restores(now));
+    server.command({"DEL", "r"});
+    EXPECT_FALSE(restores(now));
+    EXPECT_EQ(server.command({"EXISTS", "c"}), "0");
+}
+
+TEST_F(RestoreCounterScript, the_counter_lasts_until_the_clock_has_passed_it) {
+    EXPECT_TRUE(restores(now + kHour));
+    EXPECT_GT(life_ms(), 5'000'000);
 }
 
 }  // namespace

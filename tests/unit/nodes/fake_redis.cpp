@@ -82,6 +82,8 @@ const Script* find_script(std::string_view word) {
         {nodes::kSwapScript, "", "SWAP", "13"},
         {nodes::kDowngradeScript, "", "DOWNGRADE", "3"},
         {nodes::kPromotionScript, "", "PROMOTION", "1"},
+        {nodes::kServerMarkScript, "", "SERVER_MARK", "1"},
+        {nodes::kProbationScript, nodes::kProbationSha, "PROBATION", "0"},
     };
     for (const Script& script : kScripts) {
         if (word == script.text || word == script.sha) return &script;
@@ -139,7 +141,9 @@ void FakeRedis::handle(std::size_t index, const std::vector<std::string>& words)
         QL_CHECK(script != nullptr);
         QL_CHECK(script->keys.find(words[2]) != script->keys.npos);
         line = std::string(script->name) + (words[0] == "EVAL" ? "_TEXT" : "");
-        for (std::size_t i = 3; i < words.size(); ++i) line += " " + words[i];
+        // A mark has spaces.
+        const char* const separator = script->name == "SERVER_MARK" ? "|" : " ";
+        for (std::size_t i = 3; i < words.size(); ++i) line += separator + words[i];
     }
     seen.push_back(number_of(index) + ": " + line);
     if (line.starts_with("CLIENT KILL") && auto_kill) env_.connections[index]->feed(kill_reply);

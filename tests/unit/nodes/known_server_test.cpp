@@ -22,7 +22,7 @@ class KnownServers : public ::testing::Test {
         known.info().client_id = 7;
         known.info().replication_id = "x";
         known.on_admitted();
-        known.on_identified(at(100));
+        known.on_ready(at(100));
         return known;
     }
     static ServerIdentity compared(const KnownServer& known, Instant now) {
@@ -69,9 +69,17 @@ TEST_F(KnownServers, the_same_run_id_ends_a_doubt_and_any_other_reveals_a_proxy)
         EXPECT_EQ(known.same_process(row.info, at(110)), row.same);
         EXPECT_EQ(known.doubts_identity(), !row.same);
         EXPECT_EQ(known.identified_at(), at(row.same ? 110 : 100));
-        known.on_identified(at(120));  // The next connection has the same proxy.
+        known.on_ready(at(120));  // The next connection has the same proxy.
         EXPECT_EQ(known.behind_proxy(), !row.same);
     }
+}
+
+TEST_F(KnownServers, a_primary_that_lacks_its_replicas_does_not_count_as_granting) {
+    KnownServer known = connected();
+    EXPECT_TRUE(known.stayed_primary("master_replid:x\r\nmin_slaves_good_slaves:1", at(110)));
+    EXPECT_TRUE(known.stayed_primary("master_replid:x\r\nmin_slaves_good_slaves:0", at(120)));
+    EXPECT_TRUE(known.same_process("run_id:a", at(130)));
+    EXPECT_EQ(known.granting_at(), at(110));
 }
 
 TEST_F(KnownServers, a_new_replication_id_raises_a_doubt_or_ends_the_connection) {

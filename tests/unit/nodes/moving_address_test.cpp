@@ -77,7 +77,7 @@ TEST_F(MovingAddress, a_member_of_a_cluster_stays_a_wrong_configuration) {
 // ---- a former primary that replies NOREPLICAS ----
 
 TEST_F(MovingAddress, a_program_follows_it_from_a_primary_that_refuses_writes) {
-    open();
+    open({.restart_guard = RestartGuard::off});  // Otherwise the successor is quarantined.
     refusal = kNoReplicas;
     move_address();
     const auto took = time_to_succeed(locks->acquire("r", {.wait = 5s, .fence = false}));

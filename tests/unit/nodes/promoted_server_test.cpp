@@ -1,7 +1,10 @@
-// What a node among several reports about a promoted server, with the default guard. Rules G1 and
+// What a node reports about a promoted server, and about the members of a cluster. Rules G1 and
 // G10.
+#include <format>
+#include <map>
 #include <set>
 
+#include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "tests/unit/nodes/redis_node_fixture.h"
 
@@ -14,70 +17,59 @@ class PromotedServer : public RedisNodeTest {
         "role:master\r\nmaster_replid:promoted\r\nmaster_replid2:former\r\n";
 
     PromotedServer() {
-        options.safety = SafetyMode::doubting;
+        options.guard = RestartGuard::automatic;
         options.record_key = "quorumlock:restarts";
         env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
             server(connection);
             for (const std::string& command : redis.take()) connection.feed(reply_to(command));
         };
     }
-    void be_the_only_node() {
-        options.safety = SafetyMode::trusting;
-        options.record_key.clear();
-    }
     virtual std::string reply_to(const std::string& command) {
-        if (command.find(": GET ") != std::string::npos) return "$-1\r\n";
+        if (command.contains(": SERVER_MARK")) return swap_mark(split(command, '|'));
+        if (command.contains(": PROBATION")) return testing::bulk("served");
+        if (command.contains(": GET ")) return read(command.substr(command.find("quorumlock")));
         if (command.find(": PROMOTION") == std::string::npos) return vote;
         dated.push_back(command.substr(command.find("quorumlock")));
         return date;
     }
-    void on_answer(std::uint32_t, const Answer& answer) override { reported = answer.promoted_at; }
-    std::optional<Instant> date_of_a_grant() {
-        acquire('a', 1);
-        env.run();
-        return reported;
+    void use_marks() {
+        options.mark_key = "quorumlock:restarts:mark";
+        options.quarantine = s(60);
+    }
+    std::string read(const std::string& key) {
+        if (key.contains(":mark") && !mark_error.empty()) return mark_error;
+        return marks.contains(key) ? testing::bulk(marks[key]) : "$-1\r\n";
+    }
+    std::string swap_mark(const std::vector<std::string_view>& words) {
+        if (!mark_error.empty()) return mark_error;
+        std::string& mark = marks[std::string(words.at(1))];
+        if (mark == words.at(2)) mark = words.at(3);
+        return testing::bulk(mark);
     }
 
     std::string date = ":5000\r\n", vote = "+OK\r\n";
     std::vector<std::string> dated;
-    std::optional<Instant> reported = Instant::min();
+    std::map<std::string, std::string> marks;  ///< By key. All servers share them.
+    std::string mark_error;
 };
 
-TEST_F(PromotedServer, is_dated_once_in_a_key_of_the_basic_acl) {
+TEST_F(PromotedServer, is_dated_in_a_key_of_its_own_only_for_strict) {
     redis.replication = kFormerReplica;
     open();
-    const Instant promoted = env.now() - s(5);
-    EXPECT_FALSE(identities.at(0).replaced);
-    EXPECT_EQ(date_of_a_grant(), promoted);
-    env.last().close("reset");
-    env.advance(s(1));
-    EXPECT_EQ(date_of_a_grant(), promoted);
-    EXPECT_THAT(dated, ::testing::ElementsAre("quorumlock:restarts:promoted promoted"));
+    EXPECT_FALSE(identities.back().replaced);
+    EXPECT_THAT(dated, ::testing::IsEmpty());
+    options.guard = RestartGuard::strict;
+    open();
+    EXPECT_EQ(identities.back().replaced_at, env.now() - s(5));
+    EXPECT_THAT(dated, ::testing::ElementsAre("quorumlock:promoted promoted"));
 }
 
-TEST_F(PromotedServer, counts_as_just_promoted_while_it_refuses_writes) {
+TEST_F(PromotedServer, counts_as_just_promoted_for_strict_while_it_refuses_writes) {
+    options.guard = RestartGuard::strict;
     redis.replication = kFormerReplica;
     date = "-NOREPLICAS Not enough good replicas to write.\r\n";
     open();
-    EXPECT_EQ(date_of_a_grant(), env.now());
-}
-
-TEST_F(PromotedServer, is_trusted_without_a_remark_if_the_acl_forbids_the_key) {
-    redis.replication = kFormerReplica;
-    date = "-NOPERM this user has no permissions to access one of the keys\r\n";
-    open();
-    EXPECT_EQ(date_of_a_grant(), std::nullopt);
-    EXPECT_EQ(cause(), "");
-}
-
-TEST_F(PromotedServer, the_only_node_and_a_server_without_a_past_get_no_command) {
-    open();
-    EXPECT_EQ(date_of_a_grant(), std::nullopt);
-    be_the_only_node();
-    redis.replication = kFormerReplica;
-    open();
-    EXPECT_EQ(date_of_a_grant(), std::nullopt);
-    EXPECT_THAT(dated, ::testing::IsEmpty());
+    EXPECT_EQ(identities.at(0).replaced_at, env.now());
 }
 
 /// Each reply takes 0.9 of connect_timeout.
@@ -87,6 +79,7 @@ class DistantPromotedServer : public PromotedServer {
 
     DistantPromotedServer() : server_(std::exchange(env.on_sent, nullptr)) {
         redis.replication = kFormerReplica;
+        use_marks();
     }
     void pass_round_trip() {
         env.advance(kRoundTrip);
@@ -104,14 +97,14 @@ class DistantPromotedServer : public PromotedServer {
 TEST_F(DistantPromotedServer, needs_one_handshake_and_its_clock_and_age_are_exact) {
     redis.replication += "second_repl_offset:1\r\nrepl_backlog_first_byte_offset:1\r\n";
     redis.instead["INFO stats"] = testing::bulk("total_net_repl_input_bytes:5\r\n");
-    for (const SafetyMode mode : {SafetyMode::doubting, SafetyMode::strict}) {
-        options.safety = mode;
+    for (const RestartGuard mode : {RestartGuard::automatic, RestartGuard::strict}) {
+        options.guard = mode;
         node.reset();
         env.advance(s(1));
         open();
         pass_round_trip();
         const Instant started = env.now() - s(1000);
-        for (const char* const question : {"its statistics", "its date"}) {
+        for (const char* const question : {"its statistics", "its mark, or else its date"}) {
             EXPECT_EQ(cause_kind(), CauseClass::busy) << question;
             pass_round_trip();
         }
@@ -129,7 +122,7 @@ TEST_F(DistantPromotedServer, repeats_the_handshake_after_a_stall) {
     EXPECT_EQ(cause_kind(), CauseClass::unreachable);
     pass_round_trip();
     EXPECT_FALSE(node->ready());
-    for (int i = 0; i < 2; ++i) pass_round_trip();
+    pass_round_trip();
     EXPECT_TRUE(node->ready());
 }
 
@@ -184,16 +177,11 @@ class PromotedMember : public PromotedServer {
     std::unique_ptr<ClusterNode> cluster;
 };
 
-TEST_F(PromotedMember, replaces_the_primary_since_its_recorded_promotion) {
+TEST_F(PromotedMember, replaces_the_primary_whose_slots_it_has_if_it_can_have_no_mark) {
     open_cluster();
     redis.replication = kFormerReplica;
-    const Instant changed = env.now();
     change_to(all_at(kSecond));
     EXPECT_TRUE(first_sight_of("run-2").replaced);
-    EXPECT_GE(first_sight_of("run-2").replaced_at, changed - s(5));
-    EXPECT_LT(first_sight_of("run-2").replaced_at, changed);
-    EXPECT_THAT(dated, ::testing::ElementsAre("quorumlock:restarts:promoted:" + tag_of_slot(16383) +
-                                              " promoted"));
 }
 
 TEST_F(PromotedMember, replaces_it_also_after_a_successor_that_never_replied) {
@@ -315,8 +303,8 @@ TEST_F(PromotedMember, causes_no_requests_for_the_map_during_its_quarantine) {
     EXPECT_TRUE(cluster->ready());
 }
 
-TEST_F(PromotedMember, of_the_only_cluster_is_watched_for_another_failover_in_its_quarantine) {
-    be_the_only_node();
+TEST_F(PromotedMember, is_watched_for_another_failover_in_a_strict_quarantine) {
+    options.guard = RestartGuard::strict;
     admission.quarantined_until = env.now() + s(60);
     open_cluster();
     map = all_at(kSecond);
@@ -358,8 +346,8 @@ TEST_F(PromotedMember, replaces_nobody_if_its_primary_was_never_reached) {
     EXPECT_FALSE(first_sight_of("run-2").replaced);
 }
 
-TEST_F(PromotedMember, replaces_nobody_in_the_only_cluster) {
-    be_the_only_node();
+TEST_F(PromotedMember, replaces_nobody_without_the_guard) {
+    options.guard = RestartGuard::off;
     open_cluster();
     redis.replication = kFormerReplica;
     change_to(all_at(kSecond));
@@ -423,6 +411,111 @@ TEST_F(RedirectedMember, whose_own_map_shows_a_failover_replaces_the_primary) {
     own_map = shard(kTarget, kSource);
     extend_twice();
     EXPECT_TRUE(identities.at(1).replaced);
+}
+
+/// The maps have ids, and the servers show what a mark needs.
+class MarkedMember : public PromotedServer {
+  protected:
+    static constexpr const char* kFirst = "10.0.0.1";
+    static constexpr const char* kSecond = "10.0.0.2";
+
+    MarkedMember() {
+        use_marks();
+        redis.run_ids = {{kSecond, "run-2"}};
+        env.on_sent = [this, server = env.on_sent](testing::FakeConnection& connection) {
+            redis.server_lines = std::format("uptime_in_seconds:30\r\nserver_time_usec:{}\r\n",
+                                             env.wall_now() / std::chrono::microseconds(1));
+            redis.replication = replication[connection.to.address];
+            server(connection);
+        };
+    }
+    std::string reply_to(const std::string& command) override {
+        return command.ends_with("SLOTS") ? map : PromotedServer::reply_to(command);
+    }
+    /// Each range names the other server as a replica, so both belong to the cluster.
+    static std::string range(int first, int last, std::string_view owner) {
+        std::string text = std::format("*4\r\n:{}\r\n:{}\r\n", first, last);
+        for (const std::string_view host :
+             {owner, std::string_view(owner == kFirst ? kSecond : kFirst)})
+            text += "*3\r\n" + testing::bulk(host) + ":6379\r\n" + testing::bulk(id_of(host));
+        return text;
+    }
+    static std::string id_of(std::string_view host) { return std::format("id{}", host.back()); }
+    static std::string key_of(std::string_view host, std::size_t slot) {
+        return std::format("quorumlock:restarts:mark:{}:{}", id_of(host), tag_of_slot(slot));
+    }
+    void on_node_changed(int) override {}
+    void open_cluster() {
+        cluster = std::make_unique<ClusterNode>(parse_node_uri("redis+cluster://10.0.0.1").value(),
+                                                options, env);
+        cluster->open(3, *this);
+        env.advance(s(2));
+    }
+    void change_to(const std::string& new_map) {
+        map = new_map;
+        redis.accepts = false;
+        for (const auto& each : std::vector(env.connections)) {
+            if (each->alive()) each->close();
+        }
+        env.advance(ms(100));
+        redis.accepts = true;
+        env.advance(s(5));
+    }
+    std::optional<ServerLoss> loss_of(const std::string& run_id) {
+        const auto found = std::ranges::find(identities, run_id, &Handshake::run_id);
+        return identities.at(static_cast<std::size_t>(found - identities.begin())).loss;
+    }
+
+    std::string map = "*1\r\n" + range(0, 16383, kFirst);
+    std::map<std::string, std::string> replication{
+        {kFirst, "role:master\r\nmaster_replid:former\r\nmaster_replid2:0\r\n"},
+        {kSecond, "role:master\r\nmaster_replid:new\r\nmaster_replid2:0\r\n"}};
+    std::unique_ptr<ClusterNode> cluster;
+};
+
+TEST_F(MarkedMember, takes_no_mark_that_has_come_with_a_slot_for_a_restart) {
+    open_cluster();
+    map = "*2\r\n" + range(0, 99, kFirst) + range(100, 16383, kSecond);
+    open_cluster();
+    EXPECT_TRUE(cluster->ready());
+    EXPECT_FALSE(loss_of("run-2"));
+    EXPECT_THAT(marks[key_of(kFirst, 16383)], ::testing::StartsWith("run-1 - open"));
+    EXPECT_THAT(marks[key_of(kSecond, 16383)], ::testing::StartsWith("run-2 - open"));
+}
+
+TEST_F(MarkedMember, gets_its_mark_again_when_its_highest_slot_changes) {
+    map = "*2\r\n" + range(0, 99, kFirst) + range(100, 16383, kSecond);
+    open_cluster();
+    replication[kSecond] = "role:slave\r\n";
+    change_to("*1\r\n" + range(0, 16383, kFirst));
+    EXPECT_THAT(marks[key_of(kFirst, 16383)], ::testing::StartsWith("run-1 - open"));
+}
+
+TEST_F(MarkedMember, serves_its_other_slots_while_that_of_its_mark_moves) {
+    mark_error = "-ASK 16383 10.0.0.2:6379\r\n";
+    open_cluster();
+    EXPECT_TRUE(cluster->ready()) << cluster->status().cause.text;
+}
+
+TEST_F(MarkedMember, that_was_promoted_shows_a_failover_to_a_new_program) {
+    replication[kSecond] = kFormerReplica;
+    map = "*1\r\n" + range(0, 16383, kSecond);
+    open_cluster();
+    EXPECT_TRUE(loss_of("run-2").value().in_failover);
+    EXPECT_THAT(marks[key_of(kSecond, 16383)],
+                ::testing::MatchesRegex("run-2 promoted failover [0-9]+"))
+        << "it cannot have the mark of its primary, so that is no sign of a loss";
+}
+
+TEST_F(MarkedMember, is_reported_by_a_client_of_the_primary_that_it_has_replaced) {
+    open_cluster();
+    replication[kSecond] = kFormerReplica;
+    replication[kFirst] = "role:slave\r\n";
+    marks[key_of(kSecond, 16383)] = "run-2 promoted open 1000 granted";
+    change_to("*1\r\n" + range(0, 16383, kSecond));
+    const ServerLoss loss = loss_of("run-2").value();
+    EXPECT_TRUE(loss.in_failover);
+    EXPECT_GT(loss.at, env.now() - s(10));
 }
 
 }  // namespace

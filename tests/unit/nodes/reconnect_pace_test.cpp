@@ -123,23 +123,6 @@ TEST_F(ReconnectPace, a_late_handshake_is_repeated_on_its_connection) {
     EXPECT_LT(node->status().round_trip.value_or(Nanos{0}), ms(1));
 }
 
-TEST_F(ReconnectPace, a_silent_server_counts_as_loading_whenever_it_replies) {
-    redis.server_lines = "uptime_in_seconds:100\r\n";
-    open_at("redis://10.0.0.1");
-    for (const Nanos silence : {ms(1'100), ms(1'900), ms(2'600), ms(5'800)}) {
-        disconnect_and_stall();
-        insist(silence);
-        resume();
-        ASSERT_TRUE(node->ready());
-        EXPECT_TRUE(identities.back().was_loading) << silence.count();
-        env.advance(s(2));
-        disconnect();
-        insist(s(2));
-        ASSERT_TRUE(node->ready());
-        EXPECT_FALSE(identities.back().was_loading);
-    }
-}
-
 TEST_F(ReconnectPace, probes_get_rarer_and_no_connection_is_closed_for_30_s) {
     open_at("redis://10.0.0.1");
     disconnect_and_stall();

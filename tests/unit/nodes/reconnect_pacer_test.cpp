@@ -222,15 +222,6 @@ TEST_F(PaceTable, the_pause_after_a_needless_ping_begins_with_at_most_4_s_and_do
     EXPECT_EQ(pacer.earliest_ping() - now, 1s);
 }
 
-TEST_F(PaceTable, refusals_rule_a_proxy_out_unless_the_next_connection_waits_for_a_second) {
-    begin_outage(State::refused);
-    attempt(State::accepted);
-    pacer.on_first_reply(now + 900ms);
-    EXPECT_EQ(pacer.refused_until(), now);
-    pacer.on_first_reply(now + 1s);
-    EXPECT_EQ(pacer.refused_until(), Instant::min());
-}
-
 TEST_F(PaceTable, an_urged_client_asks_the_sentinels_every_250_ms_during_a_failover) {
     EXPECT_EQ(pacer.on_failover_pending(1min, now), now + 1s);
     EXPECT_EQ(pacer.earliest_attempt(now), now + 250ms);

@@ -388,7 +388,7 @@ TEST_F(RedisNodeFence, a_replica_that_is_promoted_is_recognised_by_a_service_tha
 
 TEST_F(RedisNodeFence, a_promotion_before_its_time_is_dated_by_the_record_on_the_server) {
     // Rule G1
-    options.safety = SafetyMode::strict;
+    options.guard = RestartGuard::strict;
     redis.replication = history("promoted", "of-the-primary");
     open();
     EXPECT_TRUE(identities.empty());
@@ -413,7 +413,7 @@ TEST_F(RedisNodeFence, a_promotion_before_its_time_is_dated_by_the_record_on_the
 }
 
 TEST_F(RedisNodeFence, a_server_at_a_moved_address_may_have_forgotten_its_promotion) {
-    options.safety = SafetyMode::strict;
+    options.guard = RestartGuard::strict;
     redis.server_lines = "uptime_in_seconds:100000\r\n";
     open();
     redis.run_id = "run-2";
@@ -425,7 +425,7 @@ TEST_F(RedisNodeFence, a_server_at_a_moved_address_may_have_forgotten_its_promot
 }
 
 TEST_F(RedisNodeFence, a_promotion_that_cannot_be_dated_counts_as_new) {
-    options.safety = SafetyMode::strict;
+    options.guard = RestartGuard::strict;
     redis.replication = history("promoted", "of-the-primary");
     open();
     redis.reply("-NOPERM this user has no permissions to access one of the keys\r\n");

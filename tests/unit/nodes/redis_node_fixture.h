@@ -98,7 +98,7 @@ class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEv
         EXPECT_EQ(index, 3);
         identities.push_back({std::string(identity.run_id), identity.started, identity.restarted,
                               identity.replaced, identity.clock_ahead, identity.replaced_at,
-                              identity.again, identity.unsure_of_database, identity.was_loading});
+                              identity.again, identity.unsure_of_database, identity.loss});
         return admission;
     }
     std::vector<Heard> take_heard() { return std::exchange(heard, {}); }
@@ -126,7 +126,7 @@ class RedisNodeTest : public ::testing::Test, public AnswerEvents, public NodeEv
         Instant replaced_at;
         bool again;
         bool unsure_of_database;
-        bool was_loading;
+        std::optional<ServerLoss> loss;
     };
     std::vector<Handshake> identities;
     Admission admission;         ///< The reply to a handshake.

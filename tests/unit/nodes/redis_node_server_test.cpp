@@ -328,7 +328,9 @@ TEST(RedisCounter, a_promoted_replica_gives_larger_numbers_than_its_primary) {
     RedisServer primary;
     RedisServer replica(RedisOptions{.replica_of = primary.port()});
     const auto fence_of = [](const RedisServer& server) {
-        LockService service = LockService::open({server.uri()}).value();
+        // With the guard, the promoted replica would first be quarantined.
+        LockService service =
+            LockService::open({server.uri()}, {.restart_guard = RestartGuard::off}).value();
         auto lock = service.try_acquire("r").get();
         EXPECT_TRUE(lock) << (lock ? "" : lock.error().message());
         return lock ? lock->fence() : 0;

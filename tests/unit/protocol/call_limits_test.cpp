@@ -24,45 +24,39 @@ TEST(CallLimits, of_calls) {
         Nanos ttl;
         std::optional<Nanos> validity;
         Nanos end;
-        Nanos behind_proxy;  ///< If the head start ends 5.5 s after the call.
     };
     const CallLimits usual = limits_of({}), timeout = limits_of({.node_timeout = 3s});
     const CallLimits inherited = limits_of({.node_timeout = 3s, .node_timeout_inherited = true});
     const CallLimits no_grace = limits_of({.node_timeout = 3s, .outage_grace = 0s});
     const std::vector<Row> rows{
-        {usual, CallKind::try_acquire, 30s, {}, 5s, 5'700ms},
-        {usual, CallKind::try_acquire, 2'002ms, {}, 1'001ms, 5'700ms},
-        {usual, CallKind::try_acquire, 2s, {}, 0s, 0s},
-        {usual, CallKind::try_with_deadline, 30s, {}, 0s, 0s},
-        {usual, CallKind::extension, 30s, 20s, 5s, 5s},
-        {usual, CallKind::extension, 30s, 4s, 3s, 3s},
-        {usual, CallKind::extension, 30s, {}, 5s, 5s},
-        {usual, CallKind::downgrade, 30s, 20s, 5s, 5'700ms},
-        {usual, CallKind::downgrade, 30s, 7s, 5s, 5'250ms},
-        {usual, CallKind::downgrade, 30s, 4s, 3s, 3s},
-        {usual, CallKind::release, 30s, 1ms, 5s, 5s},
-        {usual, CallKind::release, 30s, 0s, 0s, 0s},
-        {usual, CallKind::release, 30s, {}, 5s, 5s},
-        {usual, CallKind::delayed_release, 30s, 1ms, 5s, 5'700ms},
-        {usual, CallKind::delayed_release, 30s, 0s, 0s, 0s},
-        {timeout, CallKind::try_acquire, 30s, {}, 3s, 3s},
-        {timeout, CallKind::try_acquire, 1s, {}, 3s, 3s},
-        {timeout, CallKind::downgrade, 30s, 2s, 1'500ms, 1'500ms},
-        {timeout, CallKind::delayed_release, 30s, 20s, 3s, 3s},
-        {inherited, CallKind::try_acquire, 30s, {}, 5s, 5'700ms},
-        {inherited, CallKind::try_acquire, 1s, {}, 3s, 5'700ms},
-        {no_grace, CallKind::try_acquire, 30s, {}, 0s, 0s},
-        {limits_of({.outage_grace = 20s}), CallKind::try_acquire, 30s, {}, 15s, 15s},
-        {CallLimits({}, /*nodes_repeat=*/false), CallKind::try_acquire, 30s, {}, 0s, 0s},
+        {usual, CallKind::try_acquire, 30s, {}, 5s},
+        {usual, CallKind::try_acquire, 2'002ms, {}, 1'001ms},
+        {usual, CallKind::try_acquire, 2s, {}, 0s},
+        {usual, CallKind::try_with_deadline, 30s, {}, 0s},
+        {usual, CallKind::extension, 30s, 20s, 5s},
+        {usual, CallKind::extension, 30s, 4s, 3s},
+        {usual, CallKind::extension, 30s, {}, 5s},
+        {usual, CallKind::downgrade, 30s, 20s, 5s},
+        {usual, CallKind::downgrade, 30s, 7s, 5s},
+        {usual, CallKind::downgrade, 30s, 4s, 3s},
+        {usual, CallKind::release, 30s, 1ms, 5s},
+        {usual, CallKind::release, 30s, 0s, 0s},
+        {usual, CallKind::release, 30s, {}, 5s},
+        {timeout, CallKind::try_acquire, 30s, {}, 3s},
+        {timeout, CallKind::try_acquire, 1s, {}, 3s},
+        {timeout, CallKind::downgrade, 30s, 2s, 1'500ms},
+        {timeout, CallKind::release, 30s, 20s, 3s},
+        {inherited, CallKind::try_acquire, 30s, {}, 5s},
+        {inherited, CallKind::try_acquire, 1s, {}, 3s},
+        {no_grace, CallKind::try_acquire, 30s, {}, 0s},
+        {limits_of({.outage_grace = 20s}), CallKind::try_acquire, 30s, {}, 15s},
+        {CallLimits({}, /*nodes_repeat=*/false), CallKind::try_acquire, 30s, {}, 0s},
     };
     for (const Row& row : rows) {
         SCOPED_TRACE(::testing::Message() << "row " << &row - rows.data() + 1);
         Call call{row.kind, kStart, row.ttl};
         if (row.validity) call.validity_end = kStart + *row.validity;
-        RetryLimit limit = row.limits.of(call);
-        EXPECT_EQ(limit.end - kStart, row.end);
-        limit.outlast_head_start(kStart + 5'500ms);
-        EXPECT_EQ(limit.end - kStart, row.behind_proxy);
+        EXPECT_EQ(row.limits.of(call) - kStart, row.end);
     }
 }
 

@@ -1,4 +1,4 @@
-// Rules G1, G3, G4 and G5.
+// Rules G1, G3, G4, G7 and G12.
 #include "lib/protocol/quarantine.h"
 
 #include <gtest/gtest.h>
@@ -79,7 +79,7 @@ struct RestartClient {
     }
     void find_first_start() {
         meet(0, "a", 5s), meet(1, "b", 5s), meet(2, "c", 5s);
-        EXPECT_TRUE(quarantines.decide_first_start(kNow + kShortHeadStart));
+        EXPECT_TRUE(quarantines.decide_first_start(kNow));
     }
     Quarantines quarantines;
 };
@@ -99,14 +99,6 @@ TEST(Quarantines, a_first_start_needs_a_reply_of_every_server) {
         kNow + 90s);
 }
 
-TEST(Quarantines, a_first_start_leaves_holders_time_to_put_their_keys_back) {
-    RestartClient client;
-    client.meet(0, "a", 5s), client.meet(1, "b", 5s), client.meet(2, "c", 0s);
-    EXPECT_EQ(client.quarantines.head_start_end(kNow), kNow + kShortHeadStart);
-    EXPECT_FALSE(client.quarantines.decide_first_start(kNow));
-    EXPECT_TRUE(client.quarantines.decide_first_start(kNow + kShortHeadStart));
-}
-
 TEST(Quarantines, later_clients_need_not_see_all_servers_of_a_first_start) {
     RestartClient first, later;
     first.find_first_start();
@@ -116,7 +108,6 @@ TEST(Quarantines, later_clients_need_not_see_all_servers_of_a_first_start) {
     ASSERT_EQ(changes.size(), 1U);
     EXPECT_EQ(changes[0].run_id, "a");
     EXPECT_EQ(changes[0].until, Instant{});
-    EXPECT_EQ(later.quarantines.head_start_end(kNow), Instant{});
 }
 
 TEST(Quarantines, a_server_that_restarts_after_the_first_start_is_not_part_of_it) {
@@ -194,24 +185,95 @@ TEST(Quarantines, entries_that_make_no_sense_are_ignored) {
     EXPECT_EQ(record.entries(kNow)[0].until, kNow + 2s);
 }
 
-TEST(Quarantines, the_only_server_goes_on_after_a_head_start_for_holders_unless_strict) {
+TEST(Quarantines, the_only_server_is_quarantined_if_it_has_a_predecessor_and_renews_meanwhile) {
     Quarantines quarantines(RestartGuard::automatic, kSpan, 1);
-    for (const nodes::ServerIdentity& past : {up_for(5s), restarted(5s), replaced(24h)}) {
-        const nodes::Admission quarantine = quarantines.on_handshake(0, past, kNow);
-        EXPECT_LE(quarantine.quarantined_until, kNow + kLongHeadStart);
-        EXPECT_TRUE(quarantine.waived);
+    EXPECT_LE(quarantines.on_handshake(0, up_for(5s), kNow).quarantined_until, kNow) << "it is new";
+    for (const nodes::ServerIdentity& past : {restarted(5s), replaced(24h)}) {
+        const nodes::Admission admission = quarantines.on_handshake(0, past, kNow);
+        EXPECT_EQ(admission.quarantined_until, kNow + (past.replaced ? 75s : 60s));
+        EXPECT_TRUE(admission.renews);
     }
-    // It may have loaded its data until now.
-    EXPECT_EQ(quarantines.on_handshake(0, restarted(5s), kNow).quarantined_until,
-              kNow + kLongHeadStart);
-    EXPECT_GT(quarantines.on_handshake(0, up_for(5s), kNow).quarantined_until,
-              kNow + kHolderReconnects);
-    EXPECT_FALSE(quarantines.on_handshake(0, up_for(24h), kNow).waived);
+}
+
+TEST(Quarantines, strict_quarantines_the_only_server_also_if_it_is_new) {
     Quarantines strict(RestartGuard::strict, kSpan, 1);
     EXPECT_EQ(strict.on_handshake(0, up_for(5s), kNow).quarantined_until,
               kNow + 55s + kCutOffPrimaryGrants);
     EXPECT_EQ(strict.on_handshake(0, restarted(), kNow).quarantined_until,
               kNow + 60s + kCutOffPrimaryGrants);
+}
+
+nodes::ServerIdentity marked(const nodes::ServerLoss& loss, std::string_view run_id = "a") {
+    return {.run_id = run_id, .started = kNow - 20s, .loss = loss};
+}
+
+TEST(Quarantines, a_mark_starts_a_quarantine_at_its_date) {
+    using enum RestartGuard;
+    const struct {
+        RestartGuard mode;
+        int nodes;
+        bool in_failover;
+        Nanos left;
+        bool renews;
+    } rows[] = {
+        {automatic, 1, false, 50s, true}, {automatic, 1, true, 65s, true},
+        {automatic, 3, false, 50s, true}, {automatic, 3, true, 65s, false},
+        {strict, 1, false, 65s, true},    {strict, 1, true, 65s, false},
+    };
+    for (const auto& row : rows) {
+        SCOPED_TRACE(::testing::Message() << "row " << &row - rows + 1);
+        Quarantines quarantines(row.mode, kSpan, row.nodes);
+        const nodes::Admission admission = quarantines.on_handshake(
+            0, marked({.at = kNow - 10s, .in_failover = row.in_failover}), kNow);
+        EXPECT_EQ(admission.quarantined_until, kNow + row.left);
+        EXPECT_EQ(admission.renews, row.renews);
+        EXPECT_TRUE(quarantines.follows_restart(kNow));
+    }
+}
+
+TEST(Quarantines, the_date_of_a_mark_takes_precedence_over_what_the_client_has_seen) {
+    Quarantines quarantines(RestartGuard::automatic, kSpan, 1);
+    nodes::ServerIdentity server = marked({.at = kNow - 1h});
+    server.restarted = true;
+    EXPECT_LE(quarantines.on_handshake(0, server, kNow).quarantined_until, kNow);
+}
+
+TEST(Quarantines, one_mark_that_shows_a_loss_rules_out_a_first_start) {
+    RestartClient client;
+    client.meet(0, "a", 5s), client.meet(1, "b", 5s);
+    client.quarantines.on_handshake(2, marked({.at = kNow - 20s}, "c"), kNow);
+    EXPECT_FALSE(client.quarantines.decide_first_start(kNow));
+    EXPECT_EQ(client.quarantines.quarantined(kNow), 3U);
+}
+
+TEST(Quarantines, the_longest_locks_of_any_client_decide_on_the_only_node_too) {
+    Quarantines quarantines(RestartGuard::automatic, kSpan, 1);
+    quarantines.record().add_use(1h, kNow - 10min);
+    EXPECT_EQ(quarantines.on_handshake(0, marked({.at = kNow}), kNow).quarantined_until, kNow + 1h);
+}
+
+TEST(Quarantines, an_operator_ends_a_quarantine_unless_it_is_strict) {
+    for (const RestartGuard mode : {RestartGuard::automatic, RestartGuard::strict}) {
+        Quarantines quarantines(mode, kSpan, 1);
+        quarantines.on_handshake(0, marked({.at = kNow}), kNow);
+        const auto admission = quarantines.on_loss(0, "a", {.at = kNow, .is_ruled_out = true});
+        EXPECT_EQ(admission.quarantined_until > kNow, mode == RestartGuard::strict);
+        EXPECT_TRUE(quarantines.review(kNow).empty());
+        EXPECT_EQ(quarantines.quarantined(kNow), mode == RestartGuard::strict ? 1U : 0U);
+    }
+}
+
+TEST(Quarantines, holders_learn_the_most_that_a_quarantined_server_may_have_granted) {
+    using enum nodes::ServerLoss::Grants;
+    Quarantines quarantines(RestartGuard::automatic, kSpan, 1);
+    EXPECT_EQ(quarantines.grants_since_loss(kNow), some);
+    quarantines.on_handshake(0, marked({.at = kNow, .grants = none}), kNow);
+    EXPECT_EQ(quarantines.grants_since_loss(kNow), none);
+    EXPECT_EQ(quarantines.grants_since_loss(kNow + kSpan), some);
+    quarantines.on_handshake(0, restarted(), kNow);
+    EXPECT_EQ(quarantines.grants_since_loss(kNow), unknown);
+    quarantines.on_loss(0, "a", {.at = kNow, .grants = some});
+    EXPECT_EQ(quarantines.grants_since_loss(kNow), some);
 }
 
 TEST(Quarantines, off_guards_nobody) {

@@ -95,44 +95,6 @@ class waiting : public ::testing::Test {
 
 TEST_F(waiting, begins_by_asking_all_nodes_at_once) { EXPECT_TRUE(ask(0ms).empty()); }
 
-// Rule G10
-TEST_F(waiting, a_try_gives_up_a_vetoed_slot_without_another_survey) {
-    for (const NodeSet vetoes : {NodeSet{}, nodes({2})}) {
-        begin(2, 2);
-        caller = {.permits = 2};
-        plan.on_joined(caller);
-        const auto step = [&] { return plan.next({.now = at(0ms), .next_try = &caller}).step; };
-        ASSERT_EQ(step(), Step::survey);
-        const std::vector<NodeSet> taken(2);
-        plan.on_surveyed({.answered = all, .taken = taken}, at(0ms), 0);
-        ASSERT_EQ(step(), Step::ask);
-        fail(0ms, {.refused = true, .vetoes = vetoes});
-        EXPECT_EQ(step(), vetoes.empty() ? Step::survey : Step::give_up);
-    }
-}
-
-TEST_F(waiting, a_try_asks_for_each_vetoed_slot_once) {
-    begin(4, 2);
-    caller = {.permits = 2};
-    plan.on_joined(caller);
-    const auto step = [&](Nanos time) {
-        return plan.next({.now = at(time), .next_try = &caller}).step;
-    };
-    ASSERT_EQ(step(0ms), Step::survey);
-    const std::vector<NodeSet> taken(4);
-    plan.on_surveyed({.answered = all, .taken = taken}, at(0ms), 0);
-    std::vector<int> vetoed;
-    for (Nanos time = 0ms; vetoed.size() < 3; time += 500ms) {
-        ASSERT_EQ(step(time), Step::ask);
-        for (const int key : vetoed) EXPECT_FALSE(asks_for(key));
-        int key = 0;
-        while (!asks_for(key)) ++key;
-        vetoed.push_back(key);
-        fail(time + 500ms, {.key = key, .refused = true, .vetoes = nodes({2})});
-    }
-    EXPECT_EQ(step(1500ms), Step::give_up);
-}
-
 TEST_F(waiting, asks_nothing_while_it_asks) {
     ask(0ms);
     push({0, 1}, 1ms);

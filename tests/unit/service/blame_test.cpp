@@ -32,13 +32,11 @@ class StagedMemory final : public nodes::MemoryNode, private nodes::AnswerEvents
 
     bool is_silent = false;
     std::string holder;  ///< The token that its refusals name.
-    std::optional<Instant> promoted_at;
 
   private:
     void on_answer(std::uint32_t tag, const nodes::Answer& answer) override {
         nodes::Answer staged = answer;
         staged.text = holder;
-        staged.promoted_at = promoted_at;
         if (!is_silent) to_->on_answer(tag, staged);
     }
 
@@ -89,17 +87,7 @@ class Blame : public ::testing::Test {
     std::optional<LockService> locks;
 };
 
-TEST_F(Blame, a_short_wait_ends_in_time_and_names_the_promoted_server) {
-    node[0]->promoted_at = env.now();
-    node[2]->is_silent = true;
-    const Error error = error_after(50ms, {.wait = 50ms});
-    EXPECT_EQ(error.code(), Errc::timed_out);
-    EXPECT_THAT(error.message(), HasSubstr("; " + node[0]->label() + " was promoted"));
-    EXPECT_THAT(error.message(), Not(HasSubstr("quorum had answered")));
-}
-
-TEST_F(Blame, a_promoted_server_is_not_named_without_a_majority) {
-    node[0]->promoted_at = env.now();
+TEST_F(Blame, a_short_wait_ends_in_time_and_blames_no_server) {
     node[1]->is_silent = node[2]->is_silent = true;
     EXPECT_EQ(error_after(50ms, {.wait = 50ms}).message(),
               "r: the wait ended before a quorum had answered");

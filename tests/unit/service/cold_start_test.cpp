@@ -6,14 +6,12 @@
 
 #include <quorumlock/observer.h>
 
-#include "lib/protocol/quarantine.h"
 #include "tests/support/handshake_world.h"
 
 namespace quorumlock::testing {
 namespace {
 
 using ::testing::AllOf;
-using ::testing::ElementsAre;
 using ::testing::HasSubstr;
 using ::testing::IsEmpty;
 
@@ -86,17 +84,12 @@ TEST_P(ColdStart, a_node_that_hangs_costs_a_second_if_it_may_be_older) {
     EXPECT_EQ(operation.get().has_value(), GetParam() == RestartGuard::off) << "and have a lock";
 }
 
-TEST_P(ColdStart, the_observer_is_notified_once_that_nobody_is_quarantined) {
+TEST_P(ColdStart, new_servers_grant_at_once_and_without_a_warning_unless_strict) {
     start_all_now();
     world.open(with(GetParam()));
     world.meet_all();
-    env.advance(protocol::kShortHeadStart);
-    if (GetParam() == RestartGuard::automatic) {
-        EXPECT_THAT(notices->texts,
-                    ElementsAre(AllOf(HasSubstr("just started"), HasSubstr("to strict"))));
-    } else {
-        EXPECT_THAT(notices->texts, IsEmpty());
-    }
+    EXPECT_EQ(acquire(0s).get().has_value(), GetParam() != RestartGuard::strict);
+    EXPECT_THAT(notices->texts, IsEmpty());
 }
 
 INSTANTIATE_TEST_SUITE_P(, ColdStart,
@@ -144,12 +137,12 @@ TEST_F(Identified, servers_that_start_after_the_service_grant_at_once) {
     ASSERT_FALSE(refused);
     EXPECT_THAT(refused.error().message(), HasSubstr("start the missing ones, or try again in"));
     start_now(2);
-    env.advance(protocol::kShortHeadStart + 300ms);  // the longest pause between two tries
+    env.advance(300ms);  // the longest pause between two tries
     ASSERT_TRUE(operation.done());
     const auto lock = operation.get();
     ASSERT_TRUE(lock);
     EXPECT_EQ(lock->votes(), 3);
-    EXPECT_THAT(notices->texts, ElementsAre(HasSubstr("just started")));
+    EXPECT_THAT(notices->texts, IsEmpty());
 }
 
 TEST_F(Identified, one_old_server_beside_young_ones_shows_that_they_have_restarted) {

@@ -102,8 +102,9 @@ TEST_F(RestoredRedisKeys, a_set_restores_the_keys_that_it_won_before_a_restart) 
     close();
 }
 
-TEST(RestoredKeys, only_strict_refuses_a_quarantined_vote_to_an_owner_token) {
-    for (const RestartGuard guard : {RestartGuard::automatic, RestartGuard::strict}) {
+TEST(RestoredKeys, an_extension_by_owner_token_counts_no_quarantined_server) {
+    for (const RestartGuard guard :
+         {RestartGuard::automatic, RestartGuard::strict, RestartGuard::off}) {
         ServiceWorld world(3, {.restart_guard = guard});
         LockService& locks = world.open();
         Lock lock = world.try_acquire("r", 30s).value();
@@ -112,7 +113,7 @@ TEST(RestoredKeys, only_strict_refuses_a_quarantined_vote_to_an_owner_token) {
         EXPECT_TRUE(extend());
         EXPECT_EQ(world.nodes[2]->keys.at("r").until, world.env.now() + 50s);
         world.nodes[1]->mode = Mode::fail;
-        EXPECT_EQ(extend().has_value(), guard != RestartGuard::strict);
+        EXPECT_EQ(extend().has_value(), guard == RestartGuard::off);
         EXPECT_TRUE(world.after(0s, lock.extend(30s))) << "the holder knows its key";
         world.nodes[2]->change(/*ready_now=*/true, /*settled_now=*/true);
         EXPECT_TRUE(extend());
