@@ -3,6 +3,7 @@
 import json
 import re
 import signal
+import subprocess
 
 import pytest
 from project import until
@@ -36,6 +37,18 @@ def test_a_cron_job_runs_when_the_quarantine_is_over(server):
     assert (ended.returncode, ended.stdout) == (0, "ran\n")
     [line] = ended.stderr.splitlines()
     assert "waiting for a quarantine to end in " in line
+
+
+def test_a_second_restart_does_not_end_the_wait(server):
+    quarantine(server)
+    with started(server.uri, *LONG, "run", "job", *JOB) as waiter:
+        assert is_waiting(waiter)
+        server.kill()
+        with pytest.raises(subprocess.TimeoutExpired):
+            waiter.wait(timeout=2)
+        server.start()
+        await_looks(server)
+        assert waiter.poll() is None
 
 
 @pytest.mark.parametrize("words", [("run", "job", *JOB), ("run", "job", "--shared", *JOB), ("run", "job", "--slots", 2, *JOB),

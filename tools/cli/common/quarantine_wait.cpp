@@ -75,12 +75,13 @@ std::optional<Error> QuarantineWait::await_end(SignalSource& signals,
     // Our own attempt may have counted for one name before it failed for the next.
     seen_.clear();
     for (bool has_paused = false;; has_paused = true) {
-        const Nanos left = time_to_quorum(service_).value_or(Nanos{0});
+        // A server that has just restarted often restarts again, so its absence ends nothing.
+        const std::optional<Nanos> left = time_to_quorum(service_);
         // This comes last, because another waiter may have seen the end earlier.
         if (auto held = find_holder()) return held;
         if (has_paused && (left == Nanos{0} || BootClock::now() >= *give_up_at_))
             return std::nullopt;
-        if (left > Nanos{0}) announce(left);
+        if (left > Nanos{0}) announce(*left);
         pollfd watched{signals.fd(), POLLIN, 0};
         (void)::poll(&watched, 1, kMsBetweenLooks + wanted_.slots);  // Each slot costs a request.
         while (const auto signal = signals.take()) {
