@@ -50,7 +50,8 @@ bool suggests_lost_locks(const std::optional<ServerMark>& former, const ServerMa
     if (!former) return !(seen.in_cluster && seen.was_replica);
     const bool is_older = seen.predecessor && !seen.predecessor->run_id.empty() &&
                           seen.predecessor->run_id != former->server.run_id;
-    return is_older || former->state == MarkState::probation ||
+    return is_older ||
+           (former->state == MarkState::probation && former->since + kProbation > mark.since) ||
            (former->shows_loss() && !former->ended &&
             former->quarantine_end(seen.span) > mark.since);
 }

@@ -62,6 +62,9 @@ TEST(ServerMark, a_merge_keeps_what_either_side_knows) {
         // Another client has corrected the date, or has undone the end.
         {"restart 5", "restart 9", true, "restart 5"},
         {"restart 8 granted", "restart 5 granted ended=7", true, "restart 8 granted"},
+        // A client that found no mark has dated a failover again whose quarantine is over.
+        {"failover 9", "failover 5 granted", true, "failover 9 granted ended=9"},
+        {"failover 9", "failover 5", true, "failover 9"},
         // The server has refused this client's later date.
         {"restart 5", "restart 9", false, "restart 9"},
         {"restart 5 granted ended=7", "restart 9", false, "restart 9 granted"},
@@ -265,7 +268,8 @@ TEST_F(NextMark, the_end_of_another_processs_quarantine_does_not_count) {
 TEST_F(NextMark, is_lossy_unless_the_predecessors_mark_shows_that_it_had_all_locks) {
     EXPECT_FALSE(decide("old - restart 920000").mark.lossy);
     EXPECT_TRUE(decide("old - restart 920001").mark.lossy) << "its quarantine was running";
-    EXPECT_TRUE(decide("old - probation 5000").mark.lossy);
+    EXPECT_FALSE(decide("old - probation 978000 granted").mark.lossy);
+    EXPECT_TRUE(decide("old - probation 978001").mark.lossy) << "its probation was running";
     knew_predecessor_until(970s);
     EXPECT_FALSE(decide("old - open 5000").mark.lossy);
     EXPECT_TRUE(decide("older - open 5000").mark.lossy);
