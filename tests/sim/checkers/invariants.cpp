@@ -155,7 +155,10 @@ void Invariants::check_life() {
     const Closer& closer = core_.closer_;
     require(life.state() != protocol::ServiceLife::State::ending_calls,
             "a close ends the calls within one event");
-    require(life.is_connecting() == core_.connect_timer_.armed(), "connecting has a time limit");
+    // A node ends its probation by its own timer (rule G11).
+    const bool awaits_probation = life.is_connecting() && core_.has_probation_;
+    require(life.is_connecting() == (core_.connect_timer_.armed() || awaits_probation),
+            "connecting has a time limit");
     require(life.drains() == closer.drain_.has_value(), "draining has a deadline");
     const bool polls = life.drains() || (life.lingers() && !core_.held_.lingers());
     require(!polls || closer.timer_.armed(), "a close will look again");
