@@ -2,10 +2,7 @@
 
 #include <algorithm>
 #include <cstdint>
-#include <map>
 #include <string>
-
-#include "lib/base/bounds.h"
 
 namespace quorumlock::sim {
 
@@ -39,38 +36,10 @@ void Answers::acquire_failed(const SimProcess& process, const Error& error, std:
                                        text_of(deadline - process.reading()) +
                                        " before its deadline");
     }
-    // No client waits for longer than this. It may have been paused since its deadline.
-    const Time longest = ledger_.plan().busy / 2 + std::max<Time>(process.reading() - deadline, 0);
-    check_cause(process, error, process.time() - longest - longest / 4);
+    check_cause(process, error);
 }
 
-/// Rule G10: returns true if the process may have doubted the node at this time or later. It dates
-/// a promotion in the handshake, so at the latest by the first grant on that connection. A clock
-/// that is within its bounds is less than a quarter too slow.
-bool Answers::may_doubt(const SimProcess& process, int node, Time since) const {
-    if (!ledger_.had_history(node)) return false;
-    std::map<std::uint32_t, Time> first_grants;  // By connection.
-    for (const Attempt& attempt : ledger_.attempts()) {
-        const Vote& vote = attempt.votes.at(node);
-        if (attempt.process != process.index() || vote.set_at == 0) continue;
-        Time& first = first_grants.try_emplace(vote.set_link, kNever).first->second;
-        first = std::min(first, vote.set_at);
-    }
-    const Time span = ledger_.plan().quarantine_span() + kCutOffPrimaryGrants.count();
-    return std::ranges::any_of(
-        first_grants, [&](const auto& each) { return since < each.second + span + span / 4; });
-}
-
-int Answers::doubted_grants(const SimProcess& process, const Error& error, Time began) const {
-    if (ledger_.plan().guard != RestartGuard::automatic) return 0;
-    int found = 0;
-    for (int node = 0; node < std::ssize(error.nodes()); ++node)
-        found +=
-            error.nodes().at(node).vote == NodeVote::granted && may_doubt(process, node, began);
-    return found;
-}
-
-void Answers::check_cause(const SimProcess& process, const Error& error, Time began) {
+void Answers::check_cause(const SimProcess& process, const Error& error) {
     const Errc code = error.code();
     const bool blames_nodes = code == Errc::no_quorum || code == Errc::rejected_by_server;
     if (code != Errc::contended && !blames_nodes) return;
@@ -80,10 +49,7 @@ void Answers::check_cause(const SimProcess& process, const Error& error, Time be
     // An open node is also reported as unknown, so the counts are only bounds.
     const bool true_cause = blames_nodes ? failed + unknown > spare || is_split(error)
                                          : failed <= spare && count(error, NodeVote::refused) > 0;
-    const int granted = count(error, NodeVote::granted);
-    const bool lost =
-        granted - (code == Errc::contended ? doubted_grants(process, error, began) : 0) <
-        ledger_.plan().quorum();
+    const bool lost = count(error, NodeVote::granted) < ledger_.plan().quorum();
     if (true_cause && lost) return;
     verdict_.report("answers", process.name() + " got an impossible error: " + error.to_string());
 }
@@ -91,25 +57,21 @@ void Answers::check_cause(const SimProcess& process, const Error& error, Time be
 void Answers::try_failed(const SimProcess& process, const Error& error, int resource, Time began,
                          bool named) {
     constexpr Time kShortestSettlement = 20 * kMilli;  // 25 ms, by a clock that may be fast
-    if (is_of_nodes(error)) check_cause(process, error, began);
+    if (is_of_nodes(error)) check_cause(process, error);
     if (is_split(error) && process.time() - began < kShortestSettlement) {
         verdict_.report("splits", process.name() + " gave up at once: " + error.to_string());
     }
     if (error.code() != Errc::contended || !named) return;
     if (error.held_here()) return;
-    const int doubted = doubted_grants(process, error, began);
-    // Rule G10: one key outweighs a majority that needs a doubted grant.
-    const bool is_veto = doubted > 0 && count(error, NodeVote::granted) >= ledger_.plan().quorum();
     for (const Attempt& attempt : ledger_.attempts()) {
         if (attempt.resource != resource) continue;
-        int may_have = doubted;
+        int may_have = 0;
         for (std::size_t node = 0; node < error.nodes().size(); ++node) {
             const NodeReport& line = error.nodes()[node];
             const Vote& vote = attempt.votes[node];
             const bool mute = line.vote >= NodeVote::failed && line.kind != CauseClass::not_needed;
             const bool had_key = vote.there || vote.gone_at >= began;
             const bool refused = line.vote == NodeVote::refused && had_key;
-            if (refused && is_veto) return;
             if (mute || refused) ++may_have;
         }
         if (may_have >= ledger_.plan().quorum()) return;

@@ -6,8 +6,6 @@
 // - A try-acquire is `contended` only if one token had, during the call, so many nodes that it may
 //   be a holder: a quorum, if the nodes that could not vote are counted too (rules V1 and V3). If
 //   the votes are split instead, its error is `no_quorum`, after it has tried for a while.
-// - In both, the grant of a promoted server may count for the holder, but only while the client
-//   may doubt that server (rule G10). If a majority needs that grant, one key is enough to refuse.
 // - A waiter is not given up until at most 10 ms of its time are left (rule A9).
 // - A granted lock had more than min_validity left when the last node that it needed applied it.
 //   The decision came even later (rule A7).
@@ -36,9 +34,7 @@ class Answers {
     void extended(const SimProcess& process, const Lock& lock, const Result<void>& result);
 
   private:
-    bool may_doubt(const SimProcess& process, int node, Time since) const;
-    int doubted_grants(const SimProcess& process, const Error& error, Time began) const;
-    void check_cause(const SimProcess& process, const Error& error, Time began);
+    void check_cause(const SimProcess& process, const Error& error);
 
     Ledger& ledger_;
     Verdict& verdict_;

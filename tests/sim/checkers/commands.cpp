@@ -107,8 +107,6 @@ void Commands::read_acquire(SimServer& server, Link& link, std::int64_t written,
                                         attempt->name() + " twice");
     }
     vote.set_read = true;
-    vote.met_a_key = server.redis().value(ledger_.plan().prefix + std::string(resource),
-                                          server.wall()) != nullptr;
     acquiring_ = true;
     attempt->written = std::min(attempt->written, written);
     changing_ = attempt->token;
@@ -137,7 +135,7 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     if (words.size() < 5 || words[1] == nodes::kRecordScript || words[1] == nodes::kInspectScript)
         return;
     if (words[3].starts_with(nodes::kWriterPrefix) || words[1] == nodes::kSurveyScript ||
-        words[1] == nodes::kWatchScript)
+        words[1] == nodes::kWatchScript || words[1] == nodes::kServerMarkScript)
         return;
     const std::size_t token = words[2] == "2" ? 5 : 4;
     if (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript) {
@@ -304,31 +302,29 @@ Attempt* Commands::key_gone(SimServer& server, Link* link, std::string_view, std
     if (vote.state != Vote::State::present) return nullptr;
     switch (why) {
         case Gone::expired:
-            vote.state =
-                ledger_.tainted(server.index(), vote) ? Vote::State::excused : Vote::State::lapsed;
+            ledger_.expire(vote, server.index());
             break;
         case Gone::deleted:
         case Gone::overwritten:
-            vote.state = ours && !attempt->broken ? Vote::State::ghost : Vote::State::excused;
+            vote.end(!ours ? excuse::kDeleted : attempt->broken ? excuse::kBroken : "");
             break;
         case Gone::crashed:
             // During the quarantine, the key counts as present until its lease would have ended:
             // rule G1.
             vote.crashed = true;
-            vote.state =
-                ledger_.plan().guards_restarts() ? Vote::State::ghost : Vote::State::excused;
+            vote.end(ledger_.plan().why_unguarded(server.index()));
             break;
         case Gone::flushed:
-            vote.state = Vote::State::excused;
+            vote.end(excuse::kDeleted);
             break;
     }
     return attempt;
 }
 
-void Commands::data_lost(int node) {
+void Commands::excuse_ended_keys(int node, std::string_view why) {
     for (Attempt& attempt : ledger_.attempts()) {
         Vote& vote = attempt.votes[static_cast<std::size_t>(node)];
-        if (vote.state == Vote::State::ghost) vote.state = Vote::State::excused;
+        if (vote.state == Vote::State::ghost) vote.end(why);
     }
 }
 

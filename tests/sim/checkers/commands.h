@@ -51,8 +51,8 @@ class Commands {
                               bool lock_open);
     void sidecar_acts(std::string_view owner);
     void sidecar_undid(SimServer& server, std::string_view owner, bool delivered);
-    /// All data of a server is lost, or was deleted by someone else.
-    void data_lost(int node);
+    /// The keys that the server has lost or that we have deleted no longer keep rivals out.
+    void excuse_ended_keys(int node, std::string_view why);
 
     int sets() const noexcept { return sets_; }
 

@@ -33,9 +33,7 @@ void Cover::key_gone(const SimServer& server, std::string_view lock, bool releas
 
 void Cover::restarted(const SimServer& server) {
     Host& host = hosts_.at(server.index());
-    const bool waived = plan_.guard == RestartGuard::automatic && servers_.size() == 1;
-    const bool hidden = plan_.dapr || plan_.nodes.at(server.index()).no_info;
-    if (plan_.guard == RestartGuard::off || waived || hidden) return;
+    if (!plan_.why_unguarded(server.index()).empty()) return;
     if (host.clock_wrong_until > world_.now()) return;
     host.started = server.wall();
     host.quarantine_end = world_.now() + plan_.processes.front().options.max_ttl.count();

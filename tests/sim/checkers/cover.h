@@ -35,7 +35,7 @@ class Cover {
     void key_gone(const SimServer& server, std::string_view lock, bool released);
 
     void restarted(const SimServer& server);
-    /// A service may take this for a first start: rule G3.
+    /// A service may take the servers for new: see marks.h.
     void waive_quarantines();
     /// The server's clock is set forward or too fast, until this time.
     void excuse_clock(int node, Time until);

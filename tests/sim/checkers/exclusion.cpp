@@ -1,6 +1,7 @@
 #include "tests/sim/checkers/exclusion.h"
 
 #include <algorithm>
+#include <utility>
 
 namespace quorumlock::sim {
 
@@ -10,6 +11,13 @@ namespace {
 /// ahead of the world than the time for which it was preempted.
 constexpr Time kForget = 10 * kSecond;
 
+/// Why a quarantine cannot keep `rival` from a lock that a server has lost. Empty: it must.
+std::string_view escapes_quarantine(const Plan& plan, const Belief& holder, const Belief& rival) {
+    if (rival.process == nullptr) return excuse::kOtherLibrary;
+    const bool is_long = holder.attempt->ttl > plan.trusted(holder.attempt->ttl);
+    return holder.process == nullptr && is_long ? excuse::kLongLock : std::string_view();
+}
+
 }  // namespace
 
 void Belief::fire() {
@@ -18,13 +26,12 @@ void Belief::fire() {
 }
 
 Exclusion::Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover,
-                     Votes& votes, Doubts& doubts, Verdict& verdict)
+                     Votes& votes, Verdict& verdict)
     : world_(world),
       ledger_(ledger),
       renewals_(renewals),
       cover_(cover),
       votes_(votes),
-      doubts_(doubts),
       verdict_(verdict),
       recent_(ledger.plan().resources.size()),
       closed_(ledger.plan().processes.size()) {}
@@ -53,7 +60,6 @@ Belief* Exclusion::granted(SimProcess& process, const Lock& lock) {
     belief.validity_end = lock.validity_end().time_since_epoch().count();
     belief.begin = process.time();
     belief.until = process.clock().when(belief.validity_end);
-    doubts_.granted(process, *attempt, belief.validity_end);
     begin(belief);
     return &belief;
 }
@@ -159,7 +165,7 @@ bool Exclusion::is_closed(const Belief& belief) const noexcept {
 
 void Exclusion::check_patience(Belief& belief) {
     if (is_closed(belief)) return;
-    // Rule G5: on the only server, the counter may show that another client came before the key
+    // Rule G7: on the only server, the counter may show that another client came before the key
     // was back.
     if (ledger_.nodes() == 1 && belief.attempt->votes[0].set_at > belief.begin) return;
     int there = 0;
@@ -216,8 +222,8 @@ bool Exclusion::share_a_node(const Belief& one, const Belief& two) {
         const Time both = std::max(one.begin, two.begin);
         if (first.crashed && second.set_at > both) continue;
         if (second.crashed && first.set_at > both) continue;
-        if (ledger_.unaware(*two.attempt, node, first)) continue;
-        if (ledger_.unaware(*one.attempt, node, second)) continue;
+        if (first.crashed && !escapes_quarantine(ledger_.plan(), one, two).empty()) continue;
+        if (second.crashed && !escapes_quarantine(ledger_.plan(), two, one).empty()) continue;
         if (ledger_.live(*one.attempt, node, world_.now()) &&
             ledger_.live(*two.attempt, node, world_.now())) {
             return true;
@@ -226,14 +232,32 @@ bool Exclusion::share_a_node(const Belief& one, const Belief& two) {
     return false;
 }
 
+/// Empty if no server has ended a key of these two for a stated reason.
+std::string_view Exclusion::excuse_for(const Belief& one, const Belief& two) {
+    for (const auto& [holder, rival] : {std::pair(&one, &two), std::pair(&two, &one)}) {
+        for (int node = 0; node < ledger_.nodes(); ++node) {
+            (void)ledger_.live(*holder->attempt, node, world_.now());
+            const Vote& vote = holder->attempt->votes.at(node);
+            if (!vote.excuse.empty()) return vote.excuse;
+            const std::string_view why = escapes_quarantine(ledger_.plan(), *holder, *rival);
+            if (vote.crashed && !why.empty()) return why;
+        }
+    }
+    return {};
+}
+
 void Exclusion::check_others(Belief& belief) {
     auto& recent = recent_[static_cast<std::size_t>(belief.attempt->resource)];
     std::erase_if(recent,
                   [&](const Belief* b) { return b->over && b->end + kForget < world_.now(); });
     for (Belief* const other : recent) {
         if (other == &belief || other->end <= belief.begin || belief.end <= other->begin) continue;
-        if (!share_a_node(belief, *other)) {
+        const bool is_known = std::ranges::contains(belief.excused, other);
+        const std::string_view why = excuse_for(belief, *other);
+        if (!share_a_node(belief, *other) && (is_known || !why.empty())) {
+            if (is_known) continue;
             ++excused_overlaps_;
+            ++excuses_[why];
             belief.excused.push_back(other);
             other->excused.push_back(&belief);
             continue;
@@ -260,8 +284,7 @@ void Exclusion::note_break(Belief& belief) {
     if (deleted < ledger_.plan().quorum()) return;
     // A restart of the only server can lose the counter that shows the break: rule G7.
     const Plan& plan = ledger_.plan();
-    if (ledger_.nodes() == 1 && plan.guard == RestartGuard::automatic &&
-        std::ranges::any_of(plan.faults, is_guarded_against, &Fault::kind))
+    if (plan.trusts_holders() && std::ranges::any_of(plan.faults, is_guarded_against, &Fault::kind))
         return;
     belief.latest_end =
         belief.process->reading() + ledger_.plan().trusted(belief.attempt->ttl).count();

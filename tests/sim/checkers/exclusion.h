@@ -14,8 +14,9 @@
 //    gave it to the other. By (1) any two beliefs have a node in common, so every overlap without
 //    an excuse is a violation. This is at least as strict as "N-Q+1 nodes still hold the first
 //    holder's key", since that many nodes are part of every quorum. A second holder whose own vote
-//    was lost is excused too. So is one that has missed a promotion under the default guard, if
-//    no other server could refuse it in time: see doubts.h.
+//    was lost is excused too. A lease that a guarded server has lost counts as running, unless
+//    marks.h allows that the servers were taken for new. Each excused overlap must have one of the
+//    reasons in excuses.h, and is counted.
 // 3. Validity. A quorum of nodes was asked so late that t + ttl - drift reaches the end of the
 //    validity, where t is the first byte of the command: rules A3, T2, T3 and E2. held() is false
 //    at and after that end by the holder's own clock, whatever pauses: rule T4. It is false when
@@ -28,18 +29,20 @@
 //    begins later: rule H4.
 // 6. An excused overlap lasts no longer than one round is trusted.
 //
-// The last two leave out keys that came back from a disk. drill_returns.cpp checks those, and the
-// restarts of the only server.
+// The last two leave out keys that came back from a disk. drill_returns.cpp checks those, and
+// breaks before a restart of the only server.
 //
 // The time for which fewer than N-Q+1 nodes back a belief is counted as excused.
 #pragma once
 
+#include <cstdint>
 #include <deque>
+#include <map>
+#include <string_view>
 #include <vector>
 
 #include <quorumlock/lock.h>
 
-#include "tests/sim/checkers/doubts.h"
 #include "tests/sim/checkers/renewals.h"
 #include "tests/sim/checkers/votes.h"
 
@@ -73,7 +76,7 @@ struct Belief final : public Event {
 class Exclusion {
   public:
     Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cover& cover, Votes& votes,
-              Doubts& doubts, Verdict& verdict);
+              Verdict& verdict);
     ~Exclusion();
 
     /// The holder got the lock. `lock` must not move until let_go().
@@ -99,6 +102,8 @@ class Exclusion {
 
     int grants() const noexcept { return grants_; }
     int excused_overlaps() const noexcept { return excused_overlaps_; }
+    /// The pairs of holders that overlap, by their excuse.
+    const auto& excuses() const noexcept { return excuses_; }
     /// How long beliefs had too few nodes, for an excused reason.
     Time excused_time() const noexcept { return excused_time_; }
 
@@ -113,6 +118,7 @@ class Exclusion {
     bool is_closed(const Belief& belief) const noexcept;
     void check_patience(Belief& belief);
     bool share_a_node(const Belief& one, const Belief& two);
+    std::string_view excuse_for(const Belief& one, const Belief& two);
     void check_others(Belief& belief);
     void note_break(Belief& belief);
     void check_excused(const Belief& belief);
@@ -126,7 +132,6 @@ class Exclusion {
     Renewals& renewals_;
     const Cover& cover_;
     Votes& votes_;
-    Doubts& doubts_;
     Verdict& verdict_;
     std::deque<Belief> beliefs_;
     std::vector<Belief*> current_;  ///< Not over.
@@ -137,6 +142,7 @@ class Exclusion {
     std::vector<int> closed_;
     int grants_ = 0;
     int excused_overlaps_ = 0;
+    std::map<std::string_view, std::int64_t> excuses_;
     Time excused_time_ = 0;
 };
 

@@ -24,6 +24,13 @@ std::vector<std::string_view> in_plain_form(std::vector<std::string_view> words,
     return {"EVALSHA", nodes::kReleaseSha, "1", words[1], words.back()};
 }
 
+/// Why a server may end locks early, or forget that it has lost some. Empty: it may not.
+std::string_view excuse_for(FaultKind kind) {
+    if (kind == FaultKind::flushed) return excuse::kDeleted;
+    const bool hastens = kind == FaultKind::wall_forward || kind == FaultKind::drift_beyond;
+    return hastens ? excuse::kFastClock : std::string_view();
+}
+
 }  // namespace
 
 void Judge::extended_by_token(const Attempt& attempt, Time called, Nanos ttl) {
@@ -31,7 +38,7 @@ void Judge::extended_by_token(const Attempt& attempt, Time called, Nanos ttl) {
     if (std::ranges::any_of(attempt.votes, &Vote::release_read)) return;
     const Time drift = ttl.count() / kMilli * ledger.plan().drift_ppm + 2 * kMilli;
     cover.demand(verdict, attempt.token, called + ttl.count() - drift,
-                 /*any_key=*/ledger.plan().guard != RestartGuard::strict);
+                 /*any_key=*/ledger.plan().trusts_holders());
 }
 
 void Judge::on_fault(const Fault& fault, bool begins) {
@@ -68,8 +75,13 @@ void Judge::on_fault(const Fault& fault, bool begins) {
         const bool loses = fault.kind == FaultKind::restart_storm ||
                            fault.kind == FaultKind::crash_lose ||
                            (fault.kind == FaultKind::readonly && fault.flag);
-        if (loses ? !plan.guards_restarts() : plan.excuses(fault.kind)) commands.data_lost(node);
-        if (fault.kind == FaultKind::readonly && !begins) ledger.promoted(node, world_.now());
+        const std::string_view why = loses ? plan.why_unguarded(node) : excuse_for(fault.kind);
+        if (!why.empty()) commands.excuse_ended_keys(node, why);
+        if (fault.kind == FaultKind::flushed) votes.evidence_lost(node);
+        if (fault.kind == FaultKind::readonly && !begins) {
+            marks.restarted_or_promoted(node);
+            votes.evidence_lost(node);
+        }
     }
 }
 
@@ -82,9 +94,7 @@ void Judge::on_command(SimServer& server, Link* link, std::int64_t written,
             for (const auto word : words) text += " " + in_words(word);
             return text;
         });
-    if (link != nullptr && link->asks == 1) {
-        ledger.asked(link->process().index(), link->service, server.index(), world_.now());
-    }
+    if (link != nullptr && link->asks == 1) marks.asked(*link);
     fences.read(words);
     const std::vector<std::string_view> plain = in_plain_form(words, ledger.plan().prefix);
     if (!is_shared(plain)) commands.read(server, link, written, plain);
@@ -103,6 +113,7 @@ void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std:
     if (!key.starts_with(ledger.plan().prefix)) {
         verdict.report("commands", "the key " + in_words(key) + " lacks the prefix");
     }
+    if (marks.is_mark(key)) return on_mark_written(server, *link, value);
     fences.key_set(server, key, value, expires);
     if (!lock_of(key, value).empty()) labels.key_set(value);
     cover.key_set(server, lock_of(key, value), expires);
@@ -113,6 +124,7 @@ void Judge::on_key_set(SimServer& server, Link* link, std::string_view key, std:
 }
 
 void Judge::on_key_loaded(SimServer& server, std::string_view key, std::string_view value) {
+    if (marks.is_mark(key)) return marks.replaced(server.index(), value);
     fences.key_loaded(server, key, value);
     cover.key_loaded(server, lock_of(key, value));
     commands.key_loaded(server, value);
@@ -121,6 +133,7 @@ void Judge::on_key_loaded(SimServer& server, std::string_view key, std::string_v
 void Judge::on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                         Gone why) {
     if (why != Gone::overwritten) {
+        if (marks.is_mark(key)) return marks.replaced(server.index(), {});
         fences.key_gone(server, key, why == Gone::expired);
         const Attempt* const attempt = ledger.find(value);
         const bool by_stranger = link == nullptr || (attempt != nullptr && attempt->broken);
@@ -132,17 +145,27 @@ void Judge::on_key_gone(SimServer& server, Link* link, std::string_view key, std
     }
 }
 
-/// Rule G3: a service may assume a first start only if every server is young.
+void Judge::on_restart(SimServer& server) {
+    cover.restarted(server);
+    marks.restarted_or_promoted(server.index());
+    votes.evidence_lost(server.index());
+}
+
 void Judge::on_handshake(Link& link) {
     ways.on_handshake(link);
-    if (ledger.server(link.node()).redis().has_history()) ledger.showed_history(link.node());
-    if (ledger.plan().guard != RestartGuard::automatic) return;
-    for (int node = 0; node < ledger.nodes(); ++node) {
-        SimServer& server = ledger.server(node);
-        if ((server.wall() - server.redis().started()) * kMicro >= ledger.plan().quarantine_span())
-            return;
-    }
-    for (int node = 0; node < ledger.nodes(); ++node) commands.data_lost(node);
+    excuse_new_servers();
+}
+
+void Judge::on_mark_written(SimServer& server, Link& link, std::string_view text) {
+    marks.written(server, link, text);
+    if (marks.is_on_probation(server.index())) ways.on_probation(server.index());
+    excuse_new_servers();
+}
+
+void Judge::excuse_new_servers() {
+    if (!marks.all_seem_new()) return;
+    for (int node = 0; node < ledger.nodes(); ++node)
+        commands.excuse_ended_keys(node, excuse::kUnnoticed);
     cover.waive_quarantines();
 }
 

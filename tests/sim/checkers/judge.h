@@ -9,6 +9,7 @@
 #include "tests/sim/checkers/labels.h"
 #include "tests/sim/checkers/leftovers.h"
 #include "tests/sim/checkers/loss.h"
+#include "tests/sim/checkers/marks.h"
 #include "tests/sim/checkers/progress.h"
 #include "tests/sim/checkers/queues.h"
 #include "tests/sim/checkers/renewals.h"
@@ -29,8 +30,8 @@ class Judge final : public ServerEvents, public DaprEvents {
           renewals(ledger, ways, verdict),
           cover(world, plan, servers),
           votes(world, ledger, cover, verdict),
-          doubts(ledger, ways, verdict),
-          exclusion(world, ledger, renewals, cover, votes, doubts, verdict),
+          marks(world, ledger, verdict),
+          exclusion(world, ledger, renewals, cover, votes, verdict),
           retries(world, ledger, ways, verdict),
           queues(world, ledger, ways, verdict),
           commands(world, ledger, renewals, retries, queues, votes, verdict),
@@ -51,7 +52,7 @@ class Judge final : public ServerEvents, public DaprEvents {
     Renewals renewals;
     Cover cover;
     Votes votes;
-    Doubts doubts;
+    Marks marks;
     Exclusion exclusion;
     Retries retries;
     Queues queues;
@@ -83,7 +84,7 @@ class Judge final : public ServerEvents, public DaprEvents {
     void on_key_loaded(SimServer& server, std::string_view key, std::string_view value) override;
     void on_key_gone(SimServer& server, Link* link, std::string_view key, std::string_view value,
                      Gone why) override;
-    void on_restart(SimServer& server) override { cover.restarted(server); }
+    void on_restart(SimServer& server) override;
     void on_handshake(Link& link) override;
     void on_clock_changed(SimServer& server, bool forward) override;
 
@@ -105,6 +106,8 @@ class Judge final : public ServerEvents, public DaprEvents {
 
   private:
     std::string_view lock_of(std::string_view key, std::string_view value);
+    void on_mark_written(SimServer& server, Link& link, std::string_view text);
+    void excuse_new_servers();
 
     World& world_;
 };

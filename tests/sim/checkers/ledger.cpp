@@ -81,21 +81,16 @@ bool Ledger::tainted_since(int node, Time since) const noexcept {
     return tainting_[i] > 0 || tainted_[i] > since;
 }
 
-bool Ledger::unaware(const Attempt& other, int node, const Vote& lost) const noexcept {
-    if (plan_.guard == RestartGuard::strict) return false;
-    const auto found = first_asked_.find({other.process, other.service, node});
-    const Time first_seen = found == first_asked_.end() ? kNever : found->second;
-    const auto& all = promotions_[static_cast<std::size_t>(node)];
-    return lost.crashed && std::any_of(all.begin(), all.end(), [&](Time promoted) {
-               return lost.applied < promoted && promoted <= first_seen;
-           });
+void Ledger::expire(Vote& vote, int node) const noexcept {
+    vote.state = Vote::State::lapsed;
+    if (tainted(node, vote)) vote.end(excuse::kFastClock);
 }
 
 bool Ledger::live(Attempt& attempt, int node, Time now) noexcept {
     Vote& vote = attempt.votes[static_cast<std::size_t>(node)];
     if (vote.state != Vote::State::present && vote.state != Vote::State::ghost) return false;
     if (server(node).wall_at(now) < vote.expires) return true;
-    vote.state = tainted(node, vote) ? Vote::State::excused : Vote::State::lapsed;
+    expire(vote, node);
     return false;
 }
 

@@ -40,7 +40,6 @@ struct Vote {
     /// The key exists. It may have expired, because a clock may still go back.
     bool there = false;
     bool set_read = false;           ///< An ACQUIRE with this token was read here and could run.
-    bool met_a_key = false;          ///< The lock's key existed then.
     bool plain_set_read = false;     ///< That was a plain SET, and no script has followed it.
     bool extend_read = false;        ///< Likewise an EXTEND after it, so a REPAIR may follow.
     bool release_read = false;       ///< Likewise a RELEASE.
@@ -61,6 +60,13 @@ struct Vote {
     /// Until when the client may hold the lock because of this vote, by its own clock: rule T3.
     std::int64_t promise = 0;
     Standing standing;
+    std::string_view excuse;  ///< Why it was last excused: see excuses.h.
+
+    /// The key ends early. Without an excuse, it still counts as held.
+    void end(std::string_view why) {
+        state = why.empty() ? State::ghost : State::excused;
+        if (!why.empty()) excuse = why;
+    }
 };
 
 struct Belief;
@@ -122,22 +128,8 @@ class Ledger {
     bool tainted(int node, const Vote& vote) const noexcept;
     bool tainted_since(int node, Time since) const noexcept;
 
-    /// A service has sent a request to a node, perhaps for the first time.
-    void asked(int process, int service, int node, Time at) {
-        first_asked_.try_emplace({process, service, node}, at);
-    }
-    void promoted(int node, Time at) { promotions_[static_cast<std::size_t>(node)].push_back(at); }
-    /// kNever: there was none.
-    Time last_promotion(int node) const {
-        return promotions_.at(node).empty() ? kNever : promotions_.at(node).back();
-    }
-    /// A handshake has shown a replication history, so clients may take the server for promoted.
-    void showed_history(int node) { had_history_.at(node) = true; }
-    bool had_history(int node) const { return had_history_.at(node); }
-    /// Whether the default guard leaves this vote to rule G10, which Doubts checks: the node was
-    /// promoted after it, and before the service of `other` first connected.
-    bool unaware(const Attempt& other, int node, const Vote& lost) const noexcept;
-
+    /// The lease has ended by the server's clock.
+    void expire(Vote& vote, int node) const noexcept;
     /// Brings a vote up to date with the world's `now`. Returns whether it counts as held there.
     bool live(Attempt& attempt, int node, Time now) noexcept;
     /// Whether the key really exists.
@@ -155,9 +147,6 @@ class Ledger {
     std::map<std::pair<std::uint64_t, std::string_view>, Attempt*> by_token_;  // hash, token
     std::array<Time, kMostNodes> tainted_{};
     std::array<int, kMostNodes> tainting_{};
-    std::map<std::array<int, 3>, Time> first_asked_;  ///< By process, service and node.
-    std::array<std::vector<Time>, kMostNodes> promotions_;
-    std::array<bool, kMostNodes> had_history_{};
 };
 
 }  // namespace quorumlock::sim

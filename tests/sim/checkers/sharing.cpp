@@ -10,14 +10,6 @@ namespace {
 /// A share that ended this long ago cannot overlap a new one.
 constexpr Time kForgetShares = 10 * kSecond;
 
-/// A failover may lose a lock. Except under `strict`, a service that never connected to the former
-/// server then depends on another server's refusal (rule G10). drill_promotion.cpp checks that.
-bool may_miss_a_failover(const Plan& plan) {
-    return !plan.quarantined() && std::ranges::any_of(plan.faults, [](const Fault& fault) {
-        return fault.kind == FaultKind::readonly && fault.flag;
-    });
-}
-
 }  // namespace
 
 Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Verdict& verdict,
@@ -26,7 +18,7 @@ Sharing::Sharing(const Plan& plan, const Fences& fences, const Cover& cover, Ver
       cover_(cover),
       verdict_(verdict),
       name_(std::move(name)),
-      judges_holders_(plan.strict && !may_miss_a_failover(plan)) {}
+      judges_holders_(plan.strict) {}
 
 Time Sharing::end_of(const Share& share) {
     if (share.end != kNever) return share.end;

@@ -7,11 +7,19 @@ namespace quorumlock::sim {
 
 void Votes::key_comes(Attempt& attempt, int node, Link& link, bool by_acquire) {
     Vote& vote = attempt.votes.at(node);
-    vote.standing.votes_from = cover_.quarantine_end(node);
-    const bool counter_proves =
-        ledger_.nodes() == 1 && ledger_.plan().guard == RestartGuard::automatic;
-    if (vote.state == Vote::State::none || by_acquire || counter_proves) return;
+    const bool is_alone = ledger_.plan().trusts_holders();
+    if (!is_alone) vote.standing.votes_from = cover_.quarantine_end(node);
+    if (vote.state == Vote::State::none || by_acquire) return;
+    if (is_alone && !has_granted_to_another(attempt, node)) return;
     vote.standing.unproven_since = link.process().clock().at(world_.now());
+}
+
+bool Votes::has_granted_to_another(const Attempt& attempt, int node) {
+    const Time since = std::max(remembers_since_.at(node), attempt.votes.at(node).gone_at);
+    return std::ranges::any_of(ledger_.attempts(), [&](const Attempt& other) {
+        return other.resource == attempt.resource && other.process >= 0 &&
+               other.belief != nullptr && other.first_read > since;
+    });
 }
 
 void Votes::extend_read(Attempt& attempt, int node, Link& link, std::int64_t written,
@@ -20,7 +28,7 @@ void Votes::extend_read(Attempt& attempt, int node, Link& link, std::int64_t wri
     Standing& its = attempt.votes.at(node).standing;
     const Time from = std::min(its.votes_from, cover_.quarantine_end(node));
     const bool too_early = from > 0 && link.process().clock().when(written) < from;
-    if (!too_early || ledger_.plan().guard != RestartGuard::strict) its.found = world_.now();
+    if (!too_early) its.found = world_.now();
     if (too_early || its.unproven_since || promise == 0) return;
     its.voted = std::max(its.voted, written);
     its.promise = std::max(its.promise, promise);

@@ -36,6 +36,12 @@ void Ways::on_handshake(Link& link) {
     between.all.emplace_back(link.number(), world_.now());
 }
 
+/// Rule G11: 2 s by a clock that may be a quarter slow, and then another handshake.
+void Ways::on_probation(int node) {
+    for (int process = 0; process < std::ssize(ways_) / kMostNodes; ++process)
+        trouble(process, node, 0, world_.now() + 3 * kSecond);
+}
+
 void Ways::on_sidecar_trouble(const SimProcess& process, int node, Time pause) {
     Way& between = way(process.index(), node);
     between.asked = std::max(between.asked, world_.now() + pause);

@@ -18,6 +18,7 @@ class Ways {
     /// A fault begins (+1) or ends (-1). What is under way by then has arrived at `until`.
     void trouble(int process, int node, int by, Time until);
     void on_handshake(Link& link);
+    void on_probation(int node);
     /// A sidecar did not do what it was asked. Its client may now leave it alone for `pause`.
     void on_sidecar_trouble(const SimProcess& process, int node, Time pause);
     /// Since when the client must have sent the sidecar its pending requests. kNever: there is a

@@ -8,6 +8,7 @@
 #include "lib/env/secrets.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/redis_commands.h"
+#include "lib/protocol/server_mark.h"
 #include "lib/service/handles/service_ref.h"
 #include "lib/service/loop/servers/servers.h"
 #include "tests/sim/checkers/invariants.h"
@@ -74,15 +75,14 @@ void SimService::open() {
     const bool strict = plan_.options.restart_guard == RestartGuard::strict;
     // Strict would refuse a server without INFO, and such a world would test little.
     const bool all_have_info = std::ranges::none_of(world_plan_.nodes, &NodePlan::no_info);
-    nodes::NodeOptions node_options{
-        .connect_timeout = plan_.options.connect_timeout,
-        .max_backlog = plan_.options.max_backlog,
-        .client_name = plan_.options.client_name,
-        .fence_retention = settings->options.fence_retention,
-        .commands = std::make_shared<nodes::RedisCommands>(settings->options.fence_retention,
-                                                           plan_.options.prefix, node_count(),
-                                                           world_plan_.guesses_new_names),
-        .refuses_unguarded = strict && all_have_info};
+    nodes::NodeOptions node_options{.connect_timeout = plan_.options.connect_timeout,
+                                    .max_backlog = plan_.options.max_backlog,
+                                    .client_name = plan_.options.client_name,
+                                    .fence_retention = settings->options.fence_retention,
+                                    .commands = std::make_shared<nodes::RedisCommands>(
+                                        settings->options.fence_retention, plan_.options.prefix,
+                                        node_count(), world_plan_.guesses_new_names),
+                                    .refuses_unguarded = strict && all_have_info};
     detail::set_guard(node_options, *settings);
     settings->process = std::string("host, pid ").append(std::to_string(index));
     settings->secrets = std::make_shared<env::Secrets>();
@@ -157,9 +157,15 @@ Nanos SimService::try_limit(Nanos ttl) const noexcept {
 }
 
 Nanos SimService::first_connections() const noexcept {
-    constexpr Nanos kHeadStart(50 * kMilli);  // Rule G5
-    const Nanos gone(process_.reading() - opened_at_);
-    return std::max(plan_.options.connect_timeout + kHeadStart - gone, Nanos{0});
+    const auto is_new = [](const NodePlan& node) { return node.server.is_new; };
+    const bool may_meet_probation =
+        plan_.options.restart_guard != RestartGuard::off &&
+        (std::ranges::any_of(world_plan_.nodes, is_new) ||
+         std::ranges::any_of(world_plan_.faults, is_guarded_against, &Fault::kind));
+    Nanos longest = plan_.options.connect_timeout;
+    // Rule G11: a probation ends with another handshake.
+    if (may_meet_probation) longest += protocol::kProbation + plan_.options.connect_timeout;
+    return std::max(longest - Nanos(process_.reading() - opened_at_), Nanos{0});
 }
 
 ServiceStats SimService::stats() const {

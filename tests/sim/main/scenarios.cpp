@@ -12,6 +12,7 @@
 #include "tests/sim/simulation/fleet.h"
 #include "tests/sim/simulation/hiccups.h"
 #include "tests/sim/simulation/late_servers.h"
+#include "tests/sim/simulation/losses.h"
 #include "tests/sim/simulation/partition.h"
 #include "tests/sim/simulation/relay.h"
 #include "tests/sim/simulation/schedule.h"
@@ -49,6 +50,7 @@ constexpr Scenario kScenarios[] = {
     {"stalls", has_tls_stall, run_tls_stall},
     {"secrets", has_unreadable_secrets, run_unreadable_secrets},
     {"late-servers", has_late_servers, run_late_servers},
+    {"losses", has_losses, run_losses},
     {"clusters", has_cluster_world, run_cluster_world},
 };
 

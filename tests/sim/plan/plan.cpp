@@ -159,23 +159,17 @@ void draw_clients(Plan& plan, Random& random) {
     }
 }
 
-/// Rule G10: a server is promoted early, and the clients go on until every doubt has ended. Then an
-/// operator deletes keys on a bare majority, which leaves some on a minority.
-void draw_early_failover(Plan& plan) {
-    Random random(plan.seed, Luck::faults, 2);
-    const bool doubts = plan.guard == RestartGuard::automatic && plan.nodes.size() >= 3;
-    if (!doubts || plan.strict || !random.chance(1, 8)) return;
-    const std::uint32_t processes = (1U << plan.processes.size()) - 1;
-    plan.faults.push_back(
-        {.kind = FaultKind::readonly, .length = kSecond, .nodes = 1, .processes = processes});
-    plan.busy = 45 * kSecond;
-    for (Time start = 30 * kSecond; start < plan.busy; start += kSecond / 2) {
-        plan.faults.push_back({.kind = FaultKind::foreign_delete,
-                               .start = start,
-                               .nodes = (1U << plan.quorum()) - 1,
-                               .processes = processes});
-    }
-    for (ClientPlan& client : plan.clients) client.operations *= 10;
+/// A third of the worlds with the default guard have a single node, where rule G7 applies.
+void draw_single_node(Plan& plan) {
+    if (plan.guard == RestartGuard::automatic && Random(plan.seed, Luck::options, 3).chance(1, 3))
+        plan.nodes.resize(1);
+}
+
+/// Rule G11: young servers have not served their probation, and in some worlds none has.
+void draw_new_servers(Plan& plan) {
+    const bool all = Random(plan.seed, Luck::options, 4).chance(1, 8);
+    for (NodePlan& node : plan.nodes)
+        node.server.is_new = all || node.server.uptime * kMicro < kMinute;
 }
 
 /// Rule E8: TTLs above max_ttl.
@@ -205,14 +199,14 @@ Nanos Plan::trusted(Nanos ttl) const noexcept {
 }
 
 bool Plan::quarantined() const noexcept {
-    return guard == RestartGuard::strict && guards_restarts();
+    return guard == RestartGuard::strict && vendors == 0 && !dapr &&
+           std::ranges::none_of(nodes, &NodePlan::no_info);
 }
 
-bool Plan::guards_restarts() const noexcept {
-    const bool waived = guard == RestartGuard::automatic && nodes.size() == 1;
-    const auto answers_info = [](const NodePlan& node) { return !node.no_info; };
-    return guard != RestartGuard::off && !waived && vendors == 0 && !dapr &&
-           std::all_of(nodes.begin(), nodes.end(), answers_info);
+std::string_view Plan::why_unguarded(int node) const noexcept {
+    if (guard == RestartGuard::off) return excuse::kNoGuard;
+    const bool hides = dapr || nodes[static_cast<std::size_t>(node)].no_info;
+    return hides ? excuse::kHidden : std::string_view();
 }
 
 bool Plan::excuses(FaultKind kind) const noexcept {
@@ -239,6 +233,7 @@ Plan Plan::draw(std::uint64_t seed) {
                                                   RestartGuard::automatic, RestartGuard::off,
                                                   RestartGuard::off,       RestartGuard::off};
     plan.guard = random.pick(kGuards);
+    draw_single_node(plan);
     // If the quarantine took minutes, nothing would happen.
     if (plan.guard != RestartGuard::off) {
         for (Nanos& ttl : plan.ttls) ttl = std::min(ttl, Nanos(kQuarantinedTtl));
@@ -282,12 +277,13 @@ Plan Plan::draw(std::uint64_t seed) {
     if (!plan.dapr && sharing.chance(1, 4)) plan.sharers = sharing.number(2, 6);
     if (!plan.dapr) draw_keys(plan);
     if (!plan.dapr) draw_proxies(plan);
+    draw_new_servers(plan);
     Random faults(seed, Luck::faults);
     draw_faults(plan, faults);
     draw_notification_faults(plan, waiting);
     Random operators(seed, Luck::faults, 1);
     draw_operators_faults(plan, operators);
-    draw_early_failover(plan);
+    draw_losses(plan);
     return plan;
 }
 

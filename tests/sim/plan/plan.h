@@ -6,10 +6,12 @@
 #include <cstddef>
 #include <cstdint>
 #include <string>
+#include <string_view>
 #include <vector>
 
 #include <quorumlock/options.h>
 
+#include "tests/sim/plan/excuses.h"
 #include "tests/sim/plan/fault.h"
 #include "tests/sim/world/random.h"
 #include "tests/sim/world/sim_network.h"
@@ -46,6 +48,7 @@ struct NodePlan {
     bool no_kill = false;
     bool no_info = false;
     bool no_tracking = false;
+    bool no_mark = false;  ///< Only in scenarios with a Stage.
     ConditionalDelete conditional_delete = ConditionalDelete::none;
 };
 
@@ -100,8 +103,12 @@ struct Plan {
     int quorum() const noexcept { return static_cast<int>(nodes.size()) / 2 + 1; }
     /// Whether restarts without the data excuse nothing, because rule G1 protects every lock.
     bool quarantined() const noexcept;
-    /// Likewise, but a first start is excused: rule G3.
-    bool guards_restarts() const noexcept;
+    /// The excuse for a lock that this node has lost. Empty if rule G1 protects it.
+    std::string_view why_unguarded(int node) const noexcept;
+    /// Whether holders restore and renew their locks during a quarantine: rule G7.
+    bool trusts_holders() const noexcept {
+        return guard == RestartGuard::automatic && voters() == 1;
+    }
     /// Whether two clients may hold a lock at once after this fault, without a mistake of ours.
     bool excuses(FaultKind kind) const noexcept;
     /// For how long a server may have no vote after a restart, by any clock of the run.
@@ -126,6 +133,9 @@ void draw_notification_faults(Plan& plan, Random& random);
 
 /// Adds what administrators do to servers (plan_faults.cpp).
 void draw_operators_faults(Plan& plan, Random& random);
+
+/// May add faults in which servers with the default guard lose locks (plan_faults.cpp).
+void draw_losses(Plan& plan);
 
 /// Draws the other faults. Everything else must be drawn before (plan_faults.cpp).
 void draw_faults(Plan& plan, Random& random);

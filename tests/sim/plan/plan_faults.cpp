@@ -1,5 +1,6 @@
 // Draws the faults of a run.
 #include <algorithm>
+#include <array>
 
 #include "tests/sim/plan/plan.h"
 
@@ -180,6 +181,29 @@ void draw_operators_faults(Plan& plan, Random& random) {
             random.chance(1, 2) ? all_of(plan.nodes.size()) : some_of(random, plan.nodes.size());
         fault.processes = all_of(plan.processes.size());
         plan.faults.push_back(fault);
+    }
+}
+
+void draw_losses(Plan& plan) {
+    Random random(plan.seed, Luck::faults, 2);
+    if (plan.guard != RestartGuard::automatic || plan.dapr || random.chance(1, 2)) return;
+    plan.strict = false;
+    constexpr std::array kKinds{FaultKind::crash_lose, FaultKind::restart_storm,
+                                FaultKind::readonly};
+    for (int left = random.number(1, 2); left > 0; --left) {
+        Fault loss = draw_fault(plan, random.pick(kKinds), random);
+        // Locks must outlast it, or nothing is lost.
+        loss.length = random.scaled(kFastestSync, kSecond);
+        if (random.chance(1, 2)) loss.nodes = all_of(plan.nodes.size());
+        if (loss.kind != FaultKind::crash_lose) loss.flag = loss.kind == FaultKind::readonly;
+        loss.old_data = loss.kind == FaultKind::restart_storm;
+        plan.faults.push_back(loss);
+        if (random.chance(3, 4)) continue;
+        plan.faults.push_back({.kind = FaultKind::out_of_memory,
+                               .start = loss.start,
+                               .length = loss.length + random.scaled(kMilli, 4 * kSecond),
+                               .nodes = loss.nodes,
+                               .processes = loss.processes});
     }
 }
 

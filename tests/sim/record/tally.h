@@ -27,7 +27,7 @@ struct Totals {
     std::int64_t connections = 0;
     /// By reason: how often a checker has excused that a waiter was passed.
     std::map<std::string_view, std::int64_t> excused_passes{};
-    /// By the stated limit: how often a checker of the clusters has excused something.
+    /// By the stated limit: how often a checker has excused something.
     std::map<std::string_view, std::int64_t> excuses{};
 };
 

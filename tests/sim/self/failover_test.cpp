@@ -16,6 +16,7 @@
 #include "lib/nodes/redis/redis_node.h"
 #include "lib/resp/writer.h"
 #include "lib/service/handles/service_state.h"
+#include "lib/service/loop/servers/servers.h"
 #include "lib/testing/serial_runner.h"
 #include "tests/sim/redis/sim_redis.h"
 #include "tests/sim/world/random.h"
@@ -58,7 +59,7 @@ class Client {
         options.restart_guard = guard;
         auto uri = nodes::parse_node_uri("redis://endpoint");
         nodes::NodeOptions node{options.connect_timeout, options.max_backlog, "ql"};
-        if (guard == RestartGuard::strict) node.safety = nodes::SafetyMode::strict;
+        detail::set_guard(node, detail::check_options(options).value());
         detail::ServiceState::Nodes nodes;
         nodes.push_back(nodes::make_node(std::move(*uri), node, env_));
         locks_.emplace(detail::open_service(options, std::move(nodes),
@@ -132,6 +133,7 @@ class Failover {
             servers_.push_back(
                 std::make_unique<SimRedis>(2 * seed + i, clock_.wall() - 3'600'000'000, nullptr));
             servers_.back()->state.no_tracking = true;
+            servers_.back()->load_script(nodes::kProbationScript);
         }
         servers_[1]->state.readonly = true;
     }
@@ -214,19 +216,21 @@ class Failover {
 
 constexpr std::uint64_t kSeeds = 25;
 
-TEST(Failover, lets_no_second_holder_in_under_a_strict_quarantine) {
-    for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-        const Outcome outcome = Failover(RestartGuard::strict, seed).run();
-        EXPECT_EQ(outcome.double_holders, 0) << "seed " << seed;
-        EXPECT_GT(outcome.grants_after, 0) << "seed " << seed;
+TEST(Failover, lets_no_second_holder_in) {
+    for (const RestartGuard guard : {RestartGuard::strict, RestartGuard::automatic}) {
+        for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
+            const Outcome outcome = Failover(guard, seed).run();
+            EXPECT_EQ(outcome.double_holders, 0) << "seed " << seed;
+            EXPECT_GT(outcome.grants_after, 0) << "seed " << seed;
+        }
     }
 }
 
 // Shows that two clients can hold a lock at once in this world.
-TEST(Failover, costs_seconds_and_may_let_two_hold_under_the_default_quarantine) {
+TEST(Failover, may_let_two_hold_without_the_restart_guard) {
     int with_two = 0;
     for (std::uint64_t seed = 1; seed <= kSeeds; ++seed) {
-        const Outcome outcome = Failover(RestartGuard::automatic, seed).run();
+        const Outcome outcome = Failover(RestartGuard::off, seed).run();
         with_two += outcome.double_holders > 0 ? 1 : 0;
         EXPECT_GT(outcome.grants_after, 0) << "seed " << seed;
     }

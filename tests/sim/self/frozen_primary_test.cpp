@@ -51,7 +51,7 @@ class FrozenPrimary : public ::testing::TestWithParam<std::uint64_t> {
 
     /// The server completes a TLS handshake, but not that of Redis.
     static constexpr Time kOneHandshake = 10 * kMilli + 1;
-    Time granted_at = 0;
+    Time reached_at = 0;
     const Plan plan = tls_plan();
     Drill drill{plan, false};
     SimServer& primary = drill.server(0);
@@ -65,7 +65,7 @@ TEST_P(FrozenPrimary, an_earlier_stall_does_not_hide_the_failover) {
             service.locks()
                 .acquire(std::to_string(at), {.wait = Nanos(100 * kMilli)})
                 .then([this](const Result<Lock>& lock) {
-                    if (lock) granted_at = drill.now();
+                    if (lock || shows_quarantine(lock.error())) reached_at = drill.now();
                 });
         });
     }
@@ -74,7 +74,7 @@ TEST_P(FrozenPrimary, an_earlier_stall_does_not_hide_the_failover) {
     fail_over_after(3 * kSecond);
     const Time failed_over = drill.now();
     pass(4'750 * kMilli);
-    EXPECT_GT(granted_at, failed_over);
+    EXPECT_GT(reached_at, failed_over);
 }
 
 TEST_P(FrozenPrimary, a_lock_survives_if_the_late_handshake_was_completed) {

@@ -54,6 +54,7 @@ class CallsInOutage {
 
     static Plan draw(std::uint64_t seed, Route route) {
         Plan plan = HiccupServers::draw_plan(seed, route, 2);
+        Drill::draw_guard(plan);
         if (seed / 8 % 3 != 0) return plan;
         for (ProcessPlan& process : plan.processes) {
             process.options.node_timeout = Nanos(500 * kMilli);
@@ -169,7 +170,10 @@ class CallsInOutage {
         // If a connection ends under the release, that may have deleted the key. So this one
         // goes first: a node drops its connection to a replica that refuses a release.
         const bool keeps_connection = servers_.mishap() == Mishap::stall && route_ < Route::list;
-        const bool must_notice = !looks_like_stall() || keeps_connection;
+        // In a quarantine, a missing key may have been lost, and nobody else can have had the lock
+        // since then (rule G7).
+        const bool must_notice =
+            (!looks_like_stall() || keeps_connection) && servers_.quarantine() == 0;
         expect("the release of a broken lock", kGrace, locks_["broken"].release(),
                [=, this, began = drill_.now()](const Result<void>& result) {
                    // A failover can end the connection before the first reply (rule R12).

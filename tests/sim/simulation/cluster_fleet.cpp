@@ -40,7 +40,7 @@ class ClusterFleet {
   private:
     struct Program {
         std::optional<Lock> lock;
-        Time served_at = -1;  ///< When it last got a free lock.
+        Time served_at = -1;  ///< When it last got a free lock, or learned of the quarantine.
     };
     static constexpr int kPrimaries = 3;
 
@@ -53,6 +53,7 @@ class ClusterFleet {
         const Time all = luck.between(2 * kSecond, 8 * kSecond);
         for (NodePlan& node : plan.nodes) {
             node.server.uptime = 3'000'000;
+            node.server.is_new = true;
             node.server.capacity.handshake = all / size;
         }
         return plan;
@@ -86,8 +87,9 @@ class ClusterFleet {
         locks(program)
             .acquire("free" + std::to_string(++names_), {.fence = false})
             .then([this, program](const Result<Lock>& result) {
-                if (result && !over_) programs_[program].served_at = drill_.now();
-                if (over_) return;
+                if (over_) return (void)result.has_value();
+                if (result || (is_quarantined_ && shows_quarantine(result.error())))
+                    programs_[program].served_at = drill_.now();
                 drill_.stage.at(drill_.now() + kSecond,
                                 [this, program] { take_free_lock(program); });
             });
@@ -99,11 +101,14 @@ class ClusterFleet {
         const auto& all = drill_.stage.network.links();
         const auto before = std::ssize(all);
         for (const auto& server : drill_.stage.servers) server->start_again(/*keep_data=*/true);
-        // The longest head start, a pause between two calls, and a retry.
-        constexpr Time kBesidesHandshakes = 5 * kSecond;
+        is_quarantined_ = true;
+        // A pause between two calls, and a retry.
+        constexpr Time kBesidesHandshakes = 3 * kSecond;
         await_all(drill_.now(), drill_.now() + connecting_all() * 3 / 2 + kBesidesHandshakes,
                   "the restart");
-        drill_.pass(10 * kSecond, 10 * kSecond);
+        drill_.pass(drill_.quarantine_after_restart(), drill_.quarantine_after_restart());
+        is_quarantined_ = false;
+        await_all(drill_.now(), drill_.now() + kBesidesHandshakes, "the quarantine");
         const auto made = std::count_if(all.begin() + before, all.end(),
                                         [](const auto& link) { return !link->bypasses_tls; });
         if (2 * made > 3 * kPrimaries * std::ssize(programs_))
@@ -128,7 +133,7 @@ class ClusterFleet {
     Drill drill_;
     std::vector<Program> programs_;
     int names_ = 0;
-    bool over_ = false;
+    bool is_quarantined_ = false, over_ = false;
 };
 
 }  // namespace

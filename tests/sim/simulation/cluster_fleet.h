@@ -4,7 +4,7 @@
 //
 // - Every program gets its first lock within a wait of 30 s, and keeps it.
 // - The restart costs at most 1.5 handshakes for each program and primary.
-// - The fleet is back when those are done, and the holders' head start is over.
+// - The fleet is back when those are done, and gets new locks when the quarantine is over.
 //
 // No TLS session is resumed here, so each connection costs a full handshake.
 #pragma once

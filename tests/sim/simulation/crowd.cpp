@@ -94,6 +94,10 @@ class Crowd {
             node.no_tracking = polls;
         }
         for (ProcessPlan& process : plan.processes) process.longest_lag = 0;
+        // A failover of the only server would stop the whole line for the rest of the run.
+        for (ProcessPlan& process : plan.processes) {
+            if (servers == 1) process.options.restart_guard = RestartGuard::off;
+        }
         // All its grants come too late for this process. It must not hold the others up.
         if (random.chance(1, 6)) plan.processes[0].options.min_validity = Nanos(kMinute);
         // A distant server shows its clock after the others have granted the lock.

@@ -1,11 +1,27 @@
 #include "tests/sim/simulation/drill.h"
 
+#include <algorithm>
 #include <string_view>
 #include <utility>
 
+#include "tests/sim/redis/keys.h"
 #include "tests/sim/simulation/drill_proxies.h"
 
 namespace quorumlock::sim {
+
+namespace {
+
+/// `max_ttl`, its drift of 1 % and 1 s, by the slowest clock of a drill.
+Time quarantine_of(const ServiceOptions& options) {
+    if (options.restart_guard == RestartGuard::off) return 0;
+    return options.max_ttl.count() + options.max_ttl.count() / 100 + kSecond + 20 * kMilli;
+}
+
+}  // namespace
+
+bool shows_quarantine(const Error& error) {
+    return std::ranges::contains(error.nodes(), CauseClass::quarantined, &NodeReport::kind);
+}
 
 Outcome run_drill(std::uint64_t seed, bool telling) {
     if (seed % 128 == 22) return run_address_drill(seed, telling);
@@ -40,10 +56,31 @@ Plan Drill::draw_plan(std::uint64_t seed, int servers, int processes) {
     return plan;
 }
 
+void Drill::draw_guard(Plan& plan) {
+    if (Random(plan.seed, Luck::drill, 8).chance(1, 2)) return;
+    for (ProcessPlan& process : plan.processes) process.options.restart_guard = RestartGuard::off;
+}
+
 Drill::Drill(const Plan& plan, bool telling)
-    : stage(plan, telling), luck(plan.seed, Luck::drill, 1), programs_(plan.processes.size()) {
+    : stage(plan, telling),
+      luck(plan.seed, Luck::drill, 1),
+      quarantine_(quarantine_of(plan.processes.front().options)),
+      programs_(plan.processes.size()) {
     outcome_.seed = plan.seed;
     outcome_.strict = true;
+}
+
+Time Drill::quarantine_after_failover() const {
+    return quarantine_ > 0 ? quarantine_ + 15 * kSecond : 0;
+}
+
+void Drill::copy_key(int from, int to, const std::string& key) {
+    const Key* const found = server(from).redis().key(key, server(from).wall());
+    if (found == nullptr) return;
+    Key copy = *found;
+    if (copy.expires_ms != kNeverMs)
+        copy.expires_ms += (server(to).wall() - server(from).wall()) / 1000 + 1;
+    server(to).redis().put_key(copy, server(to).wall());
 }
 
 // ---- the programs ----

@@ -29,10 +29,13 @@ Outcome run_address_drill(std::uint64_t seed, bool telling);
 Outcome run_connection_drill(std::uint64_t seed, bool telling);
 /// Rules G2, N12 and N13 (drill_endpoints.cpp).
 Outcome run_endpoint_drill(std::uint64_t seed, bool telling);
-/// Rules A10, G5, G8, F10 and F11 (drill_one_server.cpp).
+/// Rules A10, G7, G8, F10 and F11 (drill_one_server.cpp).
 Outcome run_one_server_drill(std::uint64_t seed, bool telling);
-/// Rule G10 (drill_promotion.cpp).
+/// Rules G10 and N23 (drill_promotion.cpp).
 Outcome run_promotion_drill(std::uint64_t seed, bool telling);
+
+/// Returns true if a server that has replied grants no lock because of its quarantine.
+bool shows_quarantine(const Error& error);
 
 class Drill {
   public:
@@ -40,7 +43,16 @@ class Drill {
 
     /// Servers that have been up for a day, and processes with default options.
     static Plan draw_plan(std::uint64_t seed, int servers, int processes);
+    /// Turns the restart guard off in half of the seeds. New locks must then resume at once after a
+    /// restart or failover, so no quarantine hides a program that uses the wrong server.
+    static void draw_guard(Plan& plan);
     Drill(const Plan& plan, bool telling);
+
+    /// For how long process 0 takes no new locks after a restart or a failover (rule G1).
+    Time quarantine_after_restart() const { return quarantine_; }
+    Time quarantine_after_failover() const;
+    /// Copies a key of a primary to its replica, with the time that it has left.
+    void copy_key(int from, int to, const std::string& key);
 
     Time now() const { return stage.world.now(); }
     SimServer& server(int index) { return *stage.servers[static_cast<std::size_t>(index)]; }
@@ -79,6 +91,7 @@ class Drill {
     void on_granted(Program& program, Lock lock);
     void go_on(Program& program);
 
+    const Time quarantine_;
     std::vector<Program> programs_;
     Outcome outcome_;
     std::uint64_t fence_ = 0;

@@ -25,6 +25,9 @@ class AddressDrill {
         if (source_ == Source::cluster) replace_member();
         if (source_ == Source::name) move_name();
         const std::size_t earlier_links = drill_.stage.network.links().size();
+        const Time quarantine =
+            source_ == Source::sentinels ? 0 : drill_.quarantine_after_failover();
+        drill_.pass(quarantine, quarantine);
         // Process 0 has run all the time, and has to agree with a program that starts now.
         drill_.contend(1, kTtl);
         for (int i = 0; i < 6; ++i) {
@@ -48,6 +51,7 @@ class AddressDrill {
         plan.uri = source == Source::sentinels ? "redis+sentinel://10.0.0.1:6379/main"
                    : source == Source::cluster ? "redis+cluster://10.0.0.1"
                                                : std::string("redis://") + kName;
+        Drill::draw_guard(plan);
         return plan;
     }
 

@@ -1,5 +1,6 @@
 // Programs know only a list of endpoints. A seed draws what is behind them, whether any server is
 // up at the start, and how the primary is replaced. A job must keep its lock through the failover.
+#include <algorithm>
 #include <chrono>
 #include <initializer_list>
 #include <string>
@@ -24,7 +25,8 @@ class EndpointDrill {
         drill_.pass(2 * kSecond, 8 * kSecond);
         const bool crashes = is_cluster_ || luck_.chance(1, 2);
         crashes ? replace_dead_primary() : promote_beside_primary();
-        drill_.await_grant(kTtl.count() + 8 * kSecond);
+        drill_.await_grant(std::max(kTtl.count(), drill_.quarantine_after_failover()) +
+                           8 * kSecond);
         if (crashes && !is_cluster_) return_as_primary();
         drill_.pass(20 * kSecond, 21 * kSecond);
         if (!drill_.holds(0)) drill_.verdict.report("loss", "the job has lost its lock");
@@ -38,6 +40,7 @@ class EndpointDrill {
 
     static Plan draw(std::uint64_t seed, bool is_cluster) {
         Plan plan = Drill::draw_plan(seed, kServers, 4);
+        Drill::draw_guard(plan);
         Random luck(seed, Luck::drill, 2);
         const auto first = static_cast<int>(luck.between(0, kServers - 1));
         plan.uri = "redis+auto://" + Stage::address_of(is_cluster ? kNew : first);
@@ -80,23 +83,15 @@ class EndpointDrill {
 
     /// The replica has all writes.
     void copy_data() {
-        SimServer& from = drill_.server(kOld);
         for (const char* const name : {kJob, Drill::kContested}) {
-            for (const std::string& key : {std::string(name), nodes::counter_key(name)}) {
-                const std::string* const value = from.redis().value(key, from.wall());
-                if (value == nullptr) continue;
-                const WallMicros left = *from.redis().expires(key, from.wall()) - from.wall();
-                drill_.server(kNew).execute(
-                    {"SET", key, *value, "PX", std::to_string(left / 1000 + 1)});
-            }
+            for (const std::string& key : {std::string(name), nodes::counter_key(name)})
+                drill_.copy_key(kOld, kNew, key);
         }
     }
 
     void replace_dead_primary() {
         drill_.announce("the primary dies");
-        state(kNew).readonly = false;  // only for the copy
         copy_data();
-        state(kNew).readonly = true;
         drill_.server(kOld).crash(luck_.chance(1, 2));
         drill_.pass(10 * kMilli, 2 * kSecond);
         drill_.announce("a replica is promoted");

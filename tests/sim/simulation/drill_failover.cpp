@@ -48,6 +48,7 @@ class FailoverDrill {
         const bool names_all = Random(seed, Luck::drill, 2).chance(3, 4);
         plan.uri = std::string("redis+sentinel://10.0.0.2:6379,10.0.0.3:6379") +
                    (names_all ? ",10.0.0.4:6379" : "") + "/main";
+        Drill::draw_guard(plan);
         return plan;
     }
 
@@ -97,10 +98,12 @@ class FailoverDrill {
                             [this, sentinel, to, epoch] { switch_to(sentinel, to, epoch); });
         }
         // A release may have reached only the old primary.
-        drill_.await_grant(kTtl.count() + 5 * kSecond);
+        const Time quarantine = drill_.quarantine_after_failover();
+        if (quarantine == 0) drill_.await_grant(kTtl.count() + 5 * kSecond);
         drill_.stage.run_until(demotion, &drill_.verdict);
         demote(from, to);
         drill_.pass(500 * kMilli, kSecond);
+        if (quarantine > 0) drill_.await_grant(quarantine);
     }
 
     /// The replica lacks the last writes. Clients that miss +try-failover are safe only if it has

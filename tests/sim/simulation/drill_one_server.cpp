@@ -27,7 +27,7 @@ void restart_after_a_backup(Drill& drill) {
 }
 
 /// The proxy tries the server for the holder and for its rival at different moments. Even if the
-/// server returns between them, the holder is first (rule G5).
+/// server returns between them, the holder keeps its lock (rule G7).
 void restart_behind_a_proxy(Drill& drill) {
     drill.server(0).behind_retrying_proxy = true;
     drill.hold(0, Drill::kContested, {.renew = true});
@@ -45,35 +45,37 @@ void restart_behind_a_proxy(Drill& drill) {
     if (!drill.holds(0)) drill.verdict.report("loss", "the holder has lost its lock");
 }
 
-/// A downgrade, a delayed release and an adoption cannot get a vote sooner than a try, so they must
-/// wait as long (rule A10).
+/// In the quarantine, a downgrade and a delayed release work like an extension, and an adoption is
+/// refused like a try (rule G7).
 void swap_tokens_behind_a_proxy(Drill& drill) {
     LockService& locks = drill.stage.services[0]->locks();
     for (int restarts = 0; restarts < 4; ++restarts) {
+        drill.pass(drill.quarantine_after_restart(), drill.quarantine_after_restart());
         auto for_job = locks.acquire("job"), for_writer = locks.acquire("prices");
-        auto for_sender = locks.acquire("handed");
+        auto for_sender = locks.acquire("handed"), for_worker = locks.acquire("work");
         drill.pass(3 * kSecond, 4 * kSecond);
-        Result<Lock> job = for_job.get(), writer = for_writer.get(), sender = for_sender.get();
-        if (!job || !writer || !sender)
+        Result<Lock> job = for_job.get(), writer = for_writer.get(), sender = for_sender.get(),
+                     worker = for_worker.get();
+        if (!job || !writer || !sender || !worker)
             return drill.verdict.report("verdicts", "a free lock was refused");
         drill.announce("a restart with the data behind a proxy");
         drill.server(0).crash(false);
         drill.pass(100 * kMilli, 2 * kSecond);
-        auto trying = locks.acquire("other");
+        auto extending = worker->extend(std::chrono::seconds(30));
         auto releasing = job->release_after(std::chrono::seconds(10));
         auto downgrading = writer->downgrade();
         auto adopting = adopt(locks, hand_over(*sender).value());
         drill.pass(kSecond, 3 * kSecond);
         drill.server(0).start_again(true);
         drill.pass(30 * kSecond, 31 * kSecond);
-        const bool was_in_time = trying.get().has_value();
+        const bool was_in_time = extending.get().has_value();
         const auto check = [&](const auto& result) {
-            if (!result && was_in_time)
-                drill.verdict.report("verdicts", "only the try waits: " + result.error().message());
+            if (result || !was_in_time) return;
+            drill.verdict.report("verdicts", "only extensions work: " + result.error().to_string());
         };
         check(releasing.get());
         check(downgrading.get());
-        check(adopting.get());
+        if (adopting.get()) drill.verdict.report("quarantines", "a lock is adopted");
     }
 }
 
@@ -111,7 +113,7 @@ void promote_a_late_clock(Drill& drill) {
     drill.stage.network.add_address(Stage::address_of(0), 6379, &replica, false);
     if (!stays) drill.contend(1, kOneServerTtl);
     drill.pass(20 * kSecond, 40 * kSecond);
-    drill.await_grant(5 * kSecond);
+    drill.await_grant(5 * kSecond + drill.quarantine_after_failover());
 }
 
 }  // namespace
@@ -121,6 +123,7 @@ Outcome run_one_server_drill(std::uint64_t seed, bool telling) {
     Plan plan = Drill::draw_plan(seed, 2, 2);
     plan.uri = "redis://" + Stage::address_of(0);
     if (kind == 0) plan.processes[0].options.restart_guard = RestartGuard::strict;
+    if (kind == 2) Drill::draw_guard(plan);
     Drill drill(plan, telling);
     if (kind == 0) restart_after_a_backup(drill);
     if (kind == 1) load_a_snapshot_without_info(drill);

@@ -30,10 +30,10 @@ class PromotionDrill {
         rivals_have_a_winner();
         set_key(kPromoted, "missed");
         is_granted(0, "missed", "a release that the failover missed");
+        drill_.pass(80 * kSecond, 80 * kSecond);
         drill_.server(1).freeze();
         is_granted(0, "stalled", "a frozen server");
         drill_.server(1).thaw();
-        drill_.pass(80 * kSecond, 80 * kSecond);
         set_key(1, "leftover");
         drill_.stage.services.at(kProcesses - 1)->open();
         is_granted(kProcesses - 1, "leftover", "a leftover key, long after the failover");
@@ -95,7 +95,7 @@ class PromotionDrill {
         begin(call, process, "held",
               {.wait = Nanos(wait), .fence = luck_.chance(2, 3), .shared = luck_.chance(1, 4)});
         await(call);
-        if (*call) return drill_.verdict.report("doubts", "a new program gets the held lock");
+        if (*call) return drill_.verdict.report("exclusion", "a new program gets the held lock");
         if (call->error().code() != Errc::contended)
             drill_.verdict.report("answers", call->error().to_string());
         // An attempt and its undo take a few commands. A semaphore's waiter also surveys.
@@ -107,7 +107,8 @@ class PromotionDrill {
         Call call;
         begin(call, 0, "held", {.wait = std::chrono::seconds(20)});
         drill_.pass(kSecond, 2 * kSecond);
-        if (call) return drill_.verdict.report("doubts", "a waiter does not wait for the holder");
+        if (call)
+            return drill_.verdict.report("exclusion", "a waiter does not wait for the holder");
         for (int node = 1; node < plan_.quorum(); ++node)
             drill_.server(node).execute({"DEL", "held", "{held}:0"});
         const Time released = drill_.now();

@@ -17,8 +17,8 @@ Outcome run_proxy_drill(std::uint64_t seed, bool telling) {
     Random random(seed, Luck::drill, 2);
     const auto proxy = static_cast<Proxy>(random.number(1, 3));
     const bool strict = proxy != Proxy::newer_envoy && random.chance(1, 2);
-    // Otherwise a program that starts after the failover lets the new primary vote.
-    const bool fails_over = strict && random.chance(1, 2);
+    // The newer Envoy hides promotions.
+    const bool fails_over = proxy != Proxy::newer_envoy && random.chance(1, 2);
     // Only strict suspects a proxy that passes every command.
     const bool instant = (strict || proxy != Proxy::transparent) && random.chance(1, 2);
     Plan plan = Drill::draw_plan(seed, kServers, kProcesses);

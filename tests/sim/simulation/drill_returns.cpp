@@ -12,12 +12,13 @@ namespace quorumlock::sim {
 
 namespace {
 
-/// Process 0 holds a lock of any kind. Process 1 is a rival, or the operator.
+/// Process 0 holds a lock of any kind. Process 1 is a rival, or the operator. Process 2 starts
+/// late.
 class ReturnDrill {
   public:
     ReturnDrill(const Plan& plan, bool telling)
         : drill_(plan, telling), servers_(static_cast<int>(plan.nodes.size())) {
-        for (const auto& service : drill_.stage.services) service->open();
+        for (const int process : {0, 1}) drill_.stage.services.at(process)->open();
         options_.renew = luck().chance(1, 2);
         if (!options_.renew.on || luck().chance(1, 2)) options_.ttl = std::chrono::minutes(20);
         options_.fence = luck().chance(3, 4);
@@ -48,11 +49,9 @@ class ReturnDrill {
         options_.shared = true;
     }
 
-    /// The lock survives, with the same key. On the only server, just a writer with a fencing token
-    /// can tell that it has.
+    /// The lock survives, with the same key.
     void restart_one_by_one() {
         const std::string value = value_on(0);
-        const bool survives = servers_ > 1 || (options_.fence && !options_.shared);
         for (int server = 0; server < servers_ && lock_.held(); ++server) {
             restart(server, false);
             for (int tries = 0; tries < 20; ++tries) {
@@ -61,7 +60,7 @@ class ReturnDrill {
                 drill_.pass(0, 5 * kMilli);
             }
             drill_.pass(servers_ > 1 ? 70 * kSecond : kSecond, 90 * kSecond);
-            demand(lock_.held() || !survives, "patience", "a restart has ended the lock");
+            demand(lock_.held(), "patience", "a restart has ended the lock");
             demand(!lock_.held() || value_on(server) == value, "commands",
                    "the key that was put back differs: " + value_on(server));
         }
@@ -74,24 +73,33 @@ class ReturnDrill {
         for (int i = 0; i < 100 && !value_on(0).starts_with("$-1"); ++i) {
             drill_.pass(100 * kMilli, 100 * kMilli);
         }
+        // On the only server, just a larger counter shows a break before a restart (rule G7).
+        const bool is_noticed =
+            servers_ > 1 || (options_.fence && !options_.shared && acquire(1, {}).held());
         drill_.pass(100 * kMilli, kSecond);
         for (int server = 0; server < servers_; ++server) restart(server, true);
         drill_.pass(kSecond, kSecond);
+        if (!is_noticed && lock_.held()) {
+            ++drill_.stage.tally.totals.excuses[excuse::kBroken];
+            return;
+        }
         demand(servers_ > 1 || value_on(0).starts_with("$-1"), "broken", "its key is back");
         demand_its_end();
     }
 
-    /// A rival without a fencing token leaves no trace, so it comes after the first seconds.
+    /// A new program takes the empty server for new. Without a fencing token, it leaves a trace
+    /// only in the mark.
     void come_and_go() {
         drill_.server(0).crash(false);
         drill_.pass(50 * kMilli, 100 * kMilli);
-        drill_.announce("the only server restarts, and the holder is cut off");
-        drill_.stage.network.path(0, 0).blocked = {1, 1};
+        drill_.announce("the only server restarts, and its former clients are cut off");
+        for (const int process : {0, 1}) drill_.stage.network.path(process, 0).blocked = {1, 1};
         drill_.server(0).start_again(false);
-        const bool fence = luck().chance(1, 2);
-        if (!fence) drill_.pass(3 * kSecond, 4 * kSecond);
-        demand(acquire(1, {.wait = std::chrono::seconds(10), .fence = fence}).held(), "progress",
+        drill_.stage.services[2]->open();
+        const Nanos wait = std::chrono::seconds(luck().chance(1, 2) ? 1 : 10);
+        demand(acquire(2, {.wait = wait, .fence = luck().chance(1, 2)}).held(), "progress",
                "the rival gets no lock");
+        ++drill_.stage.tally.totals.excuses[excuse::kUnnoticed];
         drill_.pass(50 * kMilli, 100 * kMilli);
         drill_.stage.network.path(0, 0).blocked = {0, 0};
         demand_its_end();
@@ -149,7 +157,7 @@ class ReturnDrill {
 
 Outcome run_return_drill(std::uint64_t seed, bool telling) {
     Random random(seed, Luck::drill, 7);
-    Plan plan = Drill::draw_plan(seed, random.chance(2, 3) ? 1 : 3, 2);
+    Plan plan = Drill::draw_plan(seed, random.chance(2, 3) ? 1 : 3, 3);
     if (random.chance(1, 2)) plan.processes[0].options.label = "report";
     return ReturnDrill(plan, telling).run();
 }

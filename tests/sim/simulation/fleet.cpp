@@ -32,8 +32,11 @@ class Fleet {
         const Time end = drill_.now();
         const int factor = moves_name_of_frozen() && connecting_all() > 5 * kSecond ? 45 : 15;
         const Time allowed = 2 * kSecond + (is_harsh() ? factor : 3) * connecting_all();
+        is_quarantined_ = servers_.quarantine() > 0;
         await_all(servers_.noticed_by(begin, end) + allowed, "the fault");
+        const Time reconnected = drill_.now();
         expect_calm();
+        if (is_quarantined_) outlast_quarantine(reconnected + servers_.quarantine());
         const auto lost = std::ranges::count_if(
             programs_, [](const Program& each) { return each.lock && !each.lock->held(); });
         if (lost > 0 && !is_harsh())
@@ -47,7 +50,7 @@ class Fleet {
     using Route = HiccupServers::Route;
     struct Program {
         std::optional<Lock> lock;
-        Time served_at = -1;  ///< When it last got a free lock.
+        Time served_at = -1;  ///< When it last got a free lock, or learned of the quarantine.
     };
     static constexpr std::size_t kProgramsPerWaiter = 8;
 
@@ -141,8 +144,10 @@ class Fleet {
             .acquire(name, {.fence = false})
             .then([this, program](const Result<Lock>& result) {
                 if (over_) return;
-                if (result) programs_[program].served_at = drill_.now();
-                if (!result && is_calm_) report("fleet", "later: " + result.error().to_string());
+                const bool is_served =
+                    result || (is_quarantined_ && shows_quarantine(result.error()));
+                if (is_served) programs_[program].served_at = drill_.now();
+                if (!is_served && is_calm_) report("fleet", "later: " + result.error().to_string());
                 const Time pause = drill_.luck.between(300 * kMilli, kSecond);
                 drill_.stage.at(std::max(drill_.now(), resumes_at_) + pause,
                                 [this, program] { take_free_lock(program); });
@@ -161,6 +166,13 @@ class Fleet {
             }
             drill_.pass(50 * kMilli, 50 * kMilli);
         }
+    }
+
+    void outlast_quarantine(Time end) {
+        resumes_at_ = end;
+        drill_.stage.run_until(end, &drill_.verdict);
+        is_quarantined_ = false;
+        await_all(drill_.now() + 2 * kSecond, "the quarantine");
     }
 
     void expect_calm() {
@@ -185,7 +197,7 @@ class Fleet {
     std::vector<Program> programs_;
     Time resumes_at_ = 0;  ///< The programs take no free locks before this.
     int names_ = 0;
-    bool is_calm_ = false, over_ = false;
+    bool is_quarantined_ = false, is_calm_ = false, over_ = false;
 };
 
 }  // namespace

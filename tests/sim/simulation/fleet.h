@@ -4,7 +4,8 @@
 //
 // - A fleet that starts all at once gets its locks.
 // - After the fault, every program gets a lock again within 2 s plus three times what a server
-//   needs to make each of its connections once.
+//   needs to make each of its connections once. After a restart or failover, it must learn of the
+//   quarantine in that time, and get a lock when that is over.
 // - No renewed lock is lost.
 // - Afterwards the fleet is calm: no call fails, and few connections are made.
 //

@@ -74,12 +74,13 @@ Time HiccupServers::held_by_proxy() const {
     return drill_.server(kFirstPrimary).behind_retrying_proxy ? kSecond : 0;
 }
 
+Time HiccupServers::quarantine() const {
+    if (mishap_ == Mishap::restart) return drill_.quarantine_after_restart();
+    return mishap_ >= Mishap::demotion ? drill_.quarantine_after_failover() : 0;
+}
+
 Time HiccupServers::noticed_by(Time begin, Time end) const {
-    // Without a refused connect, holders get 0.75 s more after a restart (rule G5).
-    const bool may_see_no_refusal =
-        route_ == Route::proxy || held_by_proxy() > 0 || end - begin < 100 * kMilli;
-    if (mishap_ == Mishap::restart && may_see_no_refusal)
-        return end + held_by_proxy() + 750 * kMilli;
+    if (mishap_ == Mishap::restart) return end + held_by_proxy();
     // Rule N23: the next probe comes after 4 s, or after as long as the outage has lasted.
     if (swallows_connections()) return end + std::max(4 * kSecond, end - begin);
     // Only a failed request shows these, and then the service must find another connection.
@@ -144,16 +145,7 @@ void HiccupServers::block(int server, int blocked) {
 }
 
 void HiccupServers::replicate() {
-    SimServer& from = drill_.server(kFirstPrimary);
-    state(kSuccessor).readonly = false;
-    for (const std::string& key : std::set(keys_)) {
-        const std::string* const value = from.redis().value(key, from.wall());
-        if (value == nullptr) continue;
-        const WallMicros left = *from.redis().expires(key, from.wall()) - from.wall();
-        drill_.server(kSuccessor)
-            .execute({"SET", key, *value, "PX", std::to_string(left / 1000 + 1)});
-    }
-    state(kSuccessor).readonly = true;
+    for (const std::string& key : keys_) drill_.copy_key(kFirstPrimary, kSuccessor, key);
 }
 
 void HiccupServers::promote() {

@@ -34,6 +34,8 @@ class HiccupServers {
     /// When a service must have a connection under way that can work, after an outage from `begin`
     /// to `end`.
     Time noticed_by(Time begin, Time end) const;
+    /// For how long the servers grant no new locks after their return.
+    Time quarantine() const;
     /// Replaces the mishap that was drawn. Call it before strike().
     void choose(Mishap mishap) {
         mishap_ = mishap;

@@ -1,11 +1,13 @@
 #include "tests/sim/simulation/hiccups.h"
 
 #include <algorithm>
+#include <array>
 #include <chrono>
 #include <cstddef>
 #include <deque>
 #include <map>
 #include <string>
+#include <string_view>
 #include <utility>
 #include <vector>
 
@@ -53,6 +55,7 @@ class Hiccup {
         count_connections(links);
         servers_.restore();
         run_until(std::max(back_ + 6 * kSecond, begin_ + ttl));
+        if (servers_.quarantine() > 0) outlast_quarantine();
         if (!drill_.holds(kHolder))
             report("loss", "a renewed lock with a TTL of " + text_of(ttl) + " is lost");
         if (open_calls_ > 0) report("deadlines", "a call has not ended");
@@ -66,9 +69,12 @@ class Hiccup {
     static constexpr int kPatient = 0, kHasty = 1, kIdle = 2, kHolder = 3;
     static constexpr Nanos kTtl = std::chrono::seconds(30);
     static constexpr const char* kAdoption = "an adoption";
+    static constexpr std::array<std::string_view, 7> kNewLocks{
+        "a slot", "permits", "several names", "a job", "a try", "a try after a release", kAdoption};
 
     static Plan draw(std::uint64_t seed, HiccupServers::Route route) {
         Plan plan = HiccupServers::draw_plan(seed, route, kHolder + 1);
+        Drill::draw_guard(plan);
         Random luck(seed, Luck::drill, 2);
         const auto long_limit = [&luck] { return Nanos(luck.scaled(500 * kMilli, kMinute)); };
         ServiceOptions& holder = plan.processes[kHolder].options;
@@ -110,6 +116,12 @@ class Hiccup {
         for (const int process : {kPatient, kHasty, kIdle}) call_at(back_, process);
     }
 
+    void outlast_quarantine() {
+        run_until(back_ + servers_.quarantine());
+        for (const int process : {kPatient, kHasty, kIdle}) acquire(process);
+        drill_.pass(3 * kSecond, 3 * kSecond);
+    }
+
     /// Checks how the call ends, and passes a success on.
     template <class T, class Next>
     void expect(int process, const char* what, Operation<T> call, Next next) {
@@ -125,6 +137,12 @@ class Hiccup {
     void judge(int process, const char* what, Time began, const Error* error) {
         const std::string call =
             std::string(what) + " of process " + std::to_string(process) + " at " + text_of(began);
+        const bool is_new_lock = std::ranges::contains(kNewLocks, what);
+        if (is_new_lock && servers_.quarantine() > 0 && began < back_ + servers_.quarantine()) {
+            if (error == nullptr && began > end_)
+                report("quarantines", call + " succeeds in the quarantine");
+            if (error != nullptr && shows_quarantine(*error)) error = nullptr;
+        }
         if (error != nullptr && began >= back_)
             report("reconnecting", call + ": " + error->to_string());
         // Without its handle, a lock needs its key on a majority, and so does a delayed release. If

@@ -5,8 +5,9 @@
 // - In a long outage, and with a limit of the caller's, calls don't wait for the servers.
 // - 0.75 s after the servers' return, every service has its quorum, also an idle one. It gets
 //   3 s to notice an outage that breaks no connection, and the time until its next probe if
-//   connections are swallowed. After a restart, a proxy adds its own
-//   delay and the longer head start.
+//   connections are swallowed. After a restart, a proxy adds its own delay.
+// - After a restart or failover, new locks are refused for the quarantine, and not for longer.
+//   Holders' calls succeed meanwhile (rule G7). Without the restart guard, nothing is refused.
 // - A healthy server gets at most five connections a second from each program.
 // - A renewed lock survives half its TTL, whatever the time limits are.
 #pragma once

@@ -62,11 +62,12 @@ class LateServers {
 
     void start_later(int server) {
         const Time earliest = kind_ == Kind::default_grace ? kSoon : kMilli;
-        const Time at = opened_at_ + drill_.luck.scaled(earliest, kGrace - kSoon);
-        last_server_at_ = std::max(last_server_at_, at);
+        const Time at = opened_at_ + drill_.luck.scaled(earliest, kGrace - kSoon - probation_);
+        last_server_at_ = std::max(last_server_at_, at + probation_);
         drill_.stage.at(at, [this, server] {
             drill_.announce("node " + std::to_string(server) + " starts");
             drill_.server(server).start_again(false);
+            if (probation_ == 0) drill_.server(server).serve_probation();
         });
     }
 
@@ -96,7 +97,8 @@ class LateServers {
     bool is_right(bool succeeded, const std::string& outcome) const {
         const Time now = drill_.now(), took = now - opened_at_;
         if (kind_ == Kind::all_come)
-            return succeeded && now >= last_server_at_ && now <= last_server_at_ + kSoon;
+            return succeeded && now >= last_server_at_ - 10 * kMilli &&
+                   now <= last_server_at_ + kSoon;
         if (kind_ == Kind::default_grace) return !succeeded && took <= kSoon;
         const bool says_why = count_ < 3 || outcome.find("start the missing") != std::string::npos;
         return !succeeded && says_why && took >= kGrace - 10 * kMilli && took <= kGrace + kSecond;
@@ -106,6 +108,7 @@ class LateServers {
     const Kind kind_;
     const Plan plan_;
     Drill drill_;
+    const Time probation_ = drill_.luck.chance(1, 2) ? 2 * kSecond : 0;
     Time opened_at_ = 0, last_server_at_ = 0;
     int open_calls_ = 0;
     bool over_ = false;

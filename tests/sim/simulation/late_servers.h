@@ -1,7 +1,8 @@
 // Programs with a raised outage_grace start before their servers, which then arrive in any order.
-// Rules A12 and G3 demand:
+// Rules A12, G3 and G11 demand:
 //
-// - Each kind of call succeeds soon after the last server has come, and none before that.
+// - Each kind of call succeeds soon after the last server has come, and none before that. In half
+//   of the seeds, the servers must first serve their probation.
 // - If a server stays away, the calls fail when the grace ends, with an error that says so.
 // - With the default grace, they fail at once.
 #pragma once

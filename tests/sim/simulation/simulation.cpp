@@ -396,6 +396,7 @@ Outcome Simulation::run() {
     outcome.lasted = lasted;
     outcome.steps = world_.steps();
     outcome.take_record(trace_, tally_);
+    outcome.totals.excuses = judge_->exclusion.excuses();
     return outcome;
 }
 

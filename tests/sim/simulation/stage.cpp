@@ -13,6 +13,7 @@ Stage::Stage(const Plan& plan, bool telling)
         servers.push_back(
             std::make_unique<SimServer>(world, plan.seed, index, node.server, events));
         servers.back()->redis().state.no_tracking = node.no_tracking;
+        servers.back()->redis().state.no_mark = node.no_mark;
         servers.back()->redis().state.conditional_delete = node.conditional_delete;
         network.add_address(address_of(index), 6379, servers.back().get(), false);
     }

@@ -94,7 +94,8 @@ class TlsStall {
             ->locks()
             .acquire("free" + std::to_string(++names_), {.fence = false})
             .then([this, program](const Result<Lock>& result) {
-                if (result) served_at_[program] = drill_.now();
+                if (result || (servers_.quarantine() > 0 && shows_quarantine(result.error())))
+                    served_at_[program] = drill_.now();
                 if (over_) return;
                 drill_.stage.at(drill_.now() + drill_.luck.between(100 * kMilli, 400 * kMilli),
                                 [this, program] {
@@ -132,7 +133,7 @@ class TlsStall {
     const Plan plan_;
     Drill drill_;
     HiccupServers servers_;
-    std::vector<Time> served_at_;  ///< When each program last got a free lock.
+    std::vector<Time> served_at_;  ///< When each last got a lock, or met the quarantine.
     std::size_t first_link_ = 0;
     int names_ = 0;
     bool over_ = false;

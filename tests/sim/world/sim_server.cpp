@@ -36,6 +36,9 @@ bool is_ask(const std::vector<std::string_view>& words) {
     if (!words[0].starts_with("EVAL"))
         return words[0] == "SET" && words[1].find(nodes::kCounterPrefix) == words[1].npos;
     if (words[1] == nodes::kRecordScript || words[1] == nodes::kFindDeleteScript) return false;
+    if (words[1] == nodes::kServerMarkScript || words[1] == nodes::kProbationScript ||
+        words[1] == nodes::kProbationSha)
+        return false;
     if (std::ranges::find(words, "leave") != words.end()) return false;  // It is like an undo.
     const bool shared = words[1] == nodes::kSharedSha || words[1] == nodes::kSharedScript;
     return words.size() != (shared ? 6 : 5);
@@ -66,7 +69,10 @@ SimServer::SimServer(World& world, std::uint64_t seed, int index, const ServerTr
       service_(traits.service) {
     redis_.state.checks_scripts = true;
     redis_.state.proxy = traits.proxy;
+    if (!traits.is_new) serve_probation();
 }
+
+void SimServer::serve_probation() { redis_.load_script(nodes::kProbationScript); }
 
 // ---- events for the checkers ----
 

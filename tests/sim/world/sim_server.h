@@ -57,6 +57,7 @@ struct ServerTraits {
     bool proxy_fails = false;
     Capacity capacity{};
     Middlebox middlebox = Middlebox::none;
+    bool is_new = false;  ///< It has not served its probation (rule G11).
 };
 
 class SimServer final : private SimRedisEvents {
@@ -98,6 +99,8 @@ class SimServer final : private SimRedisEvents {
     void crash(bool host);
     /// `saved`: starts with the data of the last save() instead.
     void start_again(bool keep_data, bool saved = false);
+    /// Spares this process the probation, as `cluster up` does (rule G11).
+    void serve_probation();
     /// The proxy turns to a promoted replica without the data.
     void fail_over() { redis_.fail_over(luck_.next(), wall()); }
     /// Runs `fault` once, between the next command of a round and the command before it.
