@@ -77,8 +77,9 @@ void ClusterFaults::break_connections(SimServer& server) {
 // ---- failovers ----
 
 void ClusterFaults::quarantine(int shard) {
-    if (judge_.is_guarded())
-        troubles_.begin(Trouble::Of::shard, shard).until = stage_.world.now() + kQuarantined;
+    Trouble& trouble = troubles_.begin(Trouble::Of::shard, shard);
+    trouble.until = stage_.world.now() + kQuarantined;
+    trouble.spares_holders = plan_.trusts_holders();
 }
 
 void ClusterFaults::promote(int shard, Time synced) {

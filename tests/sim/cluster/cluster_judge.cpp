@@ -3,6 +3,7 @@
 #include <algorithm>
 
 #include "lib/nodes/redis/redis_scripts.h"
+#include "lib/protocol/server_mark.h"
 
 namespace quorumlock::sim {
 
@@ -46,6 +47,9 @@ void ClusterJudge::on_command(SimServer& server, Link* link, std::int64_t /*writ
     const bool is_ping = words[0] == "PING" || words[0] == "INFO";
     const bool is_handshake = words[0] == "CLIENT" || words[0] == "SCRIPT";
     if (!must_be_quiet_ || (!is_first && (is_ping || is_handshake))) return;
+    // A promoted member's mark cannot be read while the cluster is down, so programs keep asking.
+    const auto is_promoted = [](const Promotion& each) { return each.at != kNever; };
+    if (!is_first && cluster_.is_down() && std::ranges::any_of(promotions_, is_promoted)) return;
     if (++idle_requests_[link->process().index()] <= kRequestsOfOneReconnect) return;
     verdict.report("quiet", link->process().name() + " is idle, but keeps sending " +
                                 std::string(words[0]) + " to " + server.name());
@@ -64,6 +68,7 @@ void ClusterJudge::on_key_set(SimServer& server, Link* link, std::string_view ke
     if (std::ranges::count(plan_.resources, lock) > 0) labels.key_set(value);
     if (member == kNoMember) return;
     cluster_.replicate(member, key, server.redis().key(key, server.wall()));
+    if (key.contains(kMarkKey)) check_mark(member, value);
     if (lock.empty()) return;
     writers_[std::string(lock)].emplace(link->process().index(), link->service);
     if (in_acquire_) check_quarantine(member, *link);
@@ -91,13 +96,21 @@ void ClusterJudge::check_quarantine(int member, Link& link) {
     const Promotion& promotion = promotions_.at(member);
     reached_.at(member).insert(service);
     // On an older connection, the server executes the acquire that follows the revealing INFO.
-    if (!is_guarded() || first_commands_.at(link.number()) < promotion.at) return;
+    if (first_commands_.at(link.number()) < promotion.at) return;
     const Nanos max_ttl = plan_.processes.front().options.max_ttl;
     if (stage_.world.now() > promotion.at + max_ttl.count()) return;
-    if (plan_.guard != RestartGuard::strict && !promotion.reached_former.contains(service)) return;
+    if (misses_failovers() && !promotion.reached_former.contains(service)) return;
     verdict.report("quarantines", cluster_.server(member).name() + " was promoted at " +
                                       text_of(promotion.at) + ", and grants a lock to " +
                                       link.process().name());
+}
+
+void ClusterJudge::check_mark(int member, std::string_view text) {
+    SimServer& server = cluster_.server(member);
+    const bool has_restarted = server.redis().started() > plan_.nodes.front().server.wall;
+    if (has_restarted || promotions_.at(member).at != kNever) return;
+    if (protocol::ServerMark::parse(text).value().shows_loss())
+        verdict.report("quarantines", "the healthy " + server.name() + " gets a quarantine");
 }
 
 void ClusterJudge::promoted(int former, int successor, const std::vector<std::string>& lost) {
@@ -112,7 +125,11 @@ void ClusterJudge::promoted(int former, int successor, const std::vector<std::st
         if (older == nullptr) continue;
         expiries_[key] = its.redis().expires(key, its.wall()).value_or(kNoExpiry);
         fences.key_loaded(node, key, older->value);
-        if (!lock_of(key).empty()) cover.key_loaded(node, lock_of(key));
+        if (lock_of(key).empty()) continue;
+        cover.key_loaded(node, lock_of(key));
+        const std::string* const newer = cluster_.server(former).redis().value(key, its.wall());
+        if (newer == nullptr || *newer != older->value)
+            stale_keys_[std::string(lock_of(key))] = stage_.world.now();
     }
 }
 
@@ -123,20 +140,16 @@ Sharing& ClusterJudge::holders_of(std::string_view name) {
     const auto [place, is_new] = holders_.try_emplace(key, of_nodes_, fences, cover, verdict, key);
     if (is_new) {
         place->second.excuses = [this, key](const Share& one, const Share& other) {
-            const Time first_began = std::min(one.begin, other.begin);
-            return has_lost_write(first_began - kSecond, key) && excuses_overlap(one, other);
+            return excuses_overlap(key, one, other);
         };
     }
     return place->second;
 }
 
-/// Among several nodes, the other servers must be unable to refuse the second holder (rule G10).
-bool ClusterJudge::excuses_overlap(const Share& one, const Share& other) {
-    if (plan_.guard == RestartGuard::strict) return false;
-    if (plan_.voters() > 1 &&
-        troubles.count_since(std::max(one.begin, other.begin) - 5 * kSecond, is_of_other_node) == 0)
-        return false;
-    excuse("a failover loses a lock");
+bool ClusterJudge::excuses_overlap(const std::string& name, const Share& one, const Share& other) {
+    const Time first_began = std::min(one.begin, other.begin);
+    if (!misses_failovers() || !has_lost_write(first_began - kSecond, name)) return false;
+    excuse(excuse::kNoMark);
     return true;
 }
 
@@ -163,6 +176,15 @@ bool ClusterJudge::deleted_on_ended_connection(const SimProcess& process, std::s
 void ClusterJudge::lost(const SimProcess& process, std::string_view name, Time asked) {
     if (has_lost_write(asked, name)) return excuse("a failover loses a lock");
     verdict.report("loss", process.name() + " has lost " + std::string(name) +
+                               ", for which it asked at " + text_of(asked));
+}
+
+void ClusterJudge::holder_lost(const SimProcess& process, std::string_view name, Time asked) {
+    const auto stale = stale_keys_.find(name);
+    const bool restores = plan_.trusts_holders() && !misses_failovers();
+    if (!restores || (stale != stale_keys_.end() && stale->second >= asked))
+        return lost(process, name, asked);
+    verdict.report("loss", process.name() + " has not restored " + std::string(name) +
                                ", for which it asked at " + text_of(asked));
 }
 

@@ -1,14 +1,19 @@
 // All checkers of a cluster world. To those that other worlds have too, the cluster is server 0:
 // they see what clients do on any member, and not the copies between members. These are added:
 //
-// - `quarantines`: a promoted member grants nothing to a program that must quarantine it (rule G1).
-// - `loss`: no lock is lost.
+// - `quarantines`: a promoted member grants no new lock to any program (rules G1 and G10), and a
+//   member that has neither restarted nor been promoted gets no quarantine.
+// - `loss`: no lock is lost. If the cluster is the only node, a running holder survives even the
+//   loss of its key (rule G7).
 // - `released`: soon after the faults and the work have ended, the cluster has no lock (rule N15).
 // - `closing`: a close succeeds then (rule R6).
-// - `quiet`: an idle program sends only pings, apart from one reconnect.
+// - `quiet`: an idle program sends only pings, apart from one reconnect. If the cluster is down
+//   after a failover, it must only keep its connections.
 //
 // An excuse is counted under the name of its row in the known limits. That of a failover which has
-// lost writes covers only their slots, and only for one TTL.
+// lost writes covers only their slots, and only for one TTL. It excuses two holders only where the
+// mark is forbidden. There `quarantines` applies only to programs that have used the former
+// primary.
 #pragma once
 
 #include <array>
@@ -33,8 +38,10 @@ class ClusterJudge final : private ServerEvents {
   public:
     ClusterJudge(const Plan& plan, Stage& stage, SimCluster& cluster);
 
-    /// True if a promoted or restarted member is quarantined.
-    bool is_guarded() const { return plan_.voters() > 1 || plan_.guard == RestartGuard::strict; }
+    /// True if a program that starts after a failover can miss it.
+    bool misses_failovers() const {
+        return plan_.nodes[0].no_mark && plan_.guard != RestartGuard::strict;
+    }
     Sharing& holders_of(std::string_view name);
     /// Called when code has run in this process.
     void poll(SimProcess& process);
@@ -51,6 +58,8 @@ class ClusterJudge final : private ServerEvents {
                                      Time since) const;
     /// A program has found that it no longer has the lock that it asked for at `asked`.
     void lost(const SimProcess& process, std::string_view name, Time asked);
+    /// Likewise for a lock whose handle the program has kept.
+    void holder_lost(const SimProcess& process, std::string_view name, Time asked);
     /// `all_is_well`: the faults and the work have ended.
     void closed(const SimProcess& process, const Result<void>& result, bool all_is_well);
     /// No receiver has adopted this lock, so it stays until its TTL.
@@ -75,7 +84,8 @@ class ClusterJudge final : private ServerEvents {
     /// The lock's name. Empty if the key is not a lock.
     std::string_view lock_of(std::string_view key) const;
     void check_quarantine(int member, Link& link);
-    bool excuses_overlap(const Share& one, const Share& other);
+    bool excuses_overlap(const std::string& name, const Share& one, const Share& other);
+    void check_mark(int member, std::string_view text);
     bool excuses_leftover(const std::string& key);
 
     const Plan& plan_;
@@ -107,6 +117,8 @@ class ClusterJudge final : private ServerEvents {
     std::map<std::string, Sharing, std::less<>> holders_;
     std::array<std::set<Service>, SimCluster::kMembers> reached_;  ///< Those that got a vote there.
     std::array<Promotion, SimCluster::kMembers> promotions_;
+    /// By lock: when a failover has last brought back the key of an earlier token.
+    std::map<std::string, Time, std::less<>> stale_keys_;
     std::map<std::uint32_t, Time> first_commands_;  ///< By connection.
     std::map<int, Time> lost_writes_;               ///< By slot: the last failover that lost one.
     std::map<std::string, std::set<Service>, std::less<>> writers_;  ///< By lock, while it exists.

@@ -138,7 +138,7 @@ Task<Result<T>> ClusterProgram::call(ClusterCall about, Operation<T> operation) 
 void ClusterProgram::poll() {
     judge_.poll(process_);
     if (reign_ == nullptr || !election_->leads()) return;
-    if (judge_.has_lost_write(reign_->from - kSecond, kLead)) return;
+    if (judge_.misses_failovers() && judge_.has_lost_write(reign_->from - kSecond, kLead)) return;
     judge_.several.leads(*reign_, process_.time());
 }
 
@@ -228,7 +228,7 @@ Task<> ClusterProgram::hold(Holding& holding) {
         if (holding.locks.empty()) co_return;
     }
     for (const Lock& each : holding.locks) {
-        if (!each.held()) judge_.lost(process_, each.resource(), holding.asked);
+        if (!each.held()) judge_.holder_lost(process_, each.resource(), holding.asked);
     }
     Task<> giving_up = give_up(holding);
     co_await std::move(giving_up);
@@ -315,7 +315,7 @@ Task<> ClusterProgram::run_job() {
     }
     Share* const share = judge_.holders_of(job).granted(process_, turn->lock(), /*reads=*/false);
     co_await pause(5 * kMilli, kSecond);
-    if (!turn->lock().held()) judge_.lost(process_, job, asked);
+    if (!turn->lock().held()) judge_.holder_lost(process_, job, asked);
     judge_.holders_of(job).let_go(*share);
     tick.runs.ended(0, /*succeeded=*/true);
     auto ending = call({Kind::job, "the end of a job", {job}},

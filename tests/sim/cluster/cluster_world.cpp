@@ -60,6 +60,8 @@ class ClusterWorld {
         plan.uri += "10.0.0.0,10.0.0.3,10.0.0.4";
         if (luck.chance(1, 3)) plan.uri += " redis://10.0.0.1 redis://10.0.0.2";
         plan.guard = luck.chance(1, 8) ? RestartGuard::strict : RestartGuard::automatic;
+        const bool forbids_marks = Random(seed, Luck::plan, 2).chance(1, 6);
+        for (NodePlan& node : plan.nodes) node.no_mark = forbids_marks;
         plan.prefix = luck.chance(1, 4) ? "app:" : "";
         plan.resources = ClusterWork::draw_names(luck);
         plan.busy = luck.between(3 * kSecond, 8 * kSecond);

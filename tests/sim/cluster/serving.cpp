@@ -19,6 +19,11 @@ constexpr Time kFirstConnect = 2 * kSecond;
 
 bool is_of_shard(const Trouble& trouble) { return trouble.of == Trouble::Of::shard; }
 
+bool spares(const Trouble& trouble, const ClusterCall& call) {
+    return trouble.spares_holders &&
+           (call.kind == ClusterCall::Kind::of_holder || call.kind == ClusterCall::Kind::downgrade);
+}
+
 /// A refusal and a failed node decide a round before the cluster has replied. If any of its shards
 /// is down, the error counts the cluster as failed too.
 bool blames_two_beside_a_refusal(const Error& error) {
@@ -69,7 +74,7 @@ bool Serving::must_outlast(const ClusterCall& call) const {
         return each.is_short && each.from > call.service_opened + kSecond;
     };
     const Time since = call.began - kCalmBefore;
-    return troubles_.count_since(since, [](const Trouble&) { return true; }) == 1 &&
+    return troubles_.count_since(since, [&](auto& each) { return !spares(each, call); }) == 1 &&
            troubles_.count_since(since, is_short) == 1;
 }
 
@@ -85,7 +90,8 @@ void Serving::failed(const SimProcess& process, const ClusterCall& call, const E
             return troubles_.concerns(trouble, hash_slot(plan_.key(name)));
         });
     };
-    if (troubles_.count_since(since, concerns_call) > 0) return;
+    const auto stops_call = [&](auto& each) { return concerns_call(each) && !spares(each, call); };
+    if (troubles_.count_since(since, stops_call) > 0) return;
 
     const auto is_elsewhere = [&](const Trouble& each) {
         return is_of_shard(each) && !concerns_call(each);

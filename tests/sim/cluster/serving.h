@@ -1,7 +1,8 @@
 // Which calls to a cluster may fail.
 //
 // - `serving`: a healthy shard keeps serving, whatever happens to the others. Among three nodes, it
-//   gives its vote although one of the other nodes has failed.
+//   gives its vote although one of the other nodes has failed. As the only node, it serves holders
+//   during a quarantine (rule G7).
 // - `hiccups`: if the cluster is the only node, a call outlasts a short outage of its shard, as it
 //   does that of a single server (rule A10).
 //

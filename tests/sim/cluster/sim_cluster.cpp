@@ -52,6 +52,7 @@ void SimCluster::learn(int member) {
     SimRedisState& state = server(member).redis().state;
     state.readonly = truth_.members.at(member).primary != kNoMember;
     state.replicas = state.readonly ? 0 : 1;
+    if (!state.replicas_since) state.replicas_since = server(member).wall();
 }
 
 void SimCluster::gossip() {

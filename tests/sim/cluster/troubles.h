@@ -19,6 +19,7 @@ struct Trouble {
     bool is_short = false;
     Time from = 0;
     Time until = kNever;
+    bool spares_holders = false;  ///< It is a quarantine of the only node (rule G7).
 };
 
 inline bool is_of_other_node(const Trouble& trouble) {

@@ -1,5 +1,5 @@
 // One fault at a time on the simulated cluster, whatever the seeds of its random worlds draw. Rules
-// A10, G1, G5, N5 and N15.
+// A10, G1, G7, N5 and N15.
 #include <gmock/gmock.h>
 #include <gtest/gtest.h>
 
@@ -236,22 +236,33 @@ TEST_F(SimulatedCluster, a_release_by_token_succeeds_although_the_lock_has_a_new
 
 // ---- adoptions and restarts ----
 
-TEST_F(SimulatedCluster, adoptions_outlast_a_short_outage_and_a_restart_of_their_shard) {
-    for (int round = 0; round < 16; ++round) {
+TEST_F(SimulatedCluster, adoptions_outlast_a_short_outage_of_their_shard) {
+    for (int round = 0; round < 8; ++round) {
         // A brace without its partner defeats any hash tag that is added to the name.
-        const std::string name = (round % 4 < 2 ? "job" : "job{") + std::to_string(round);
+        const std::string name = (round % 2 == 0 ? "job" : "job{") + std::to_string(round);
         std::vector<Lock> both = await(locks().acquire_all({"a" + name, name})).value();
         const std::string text = hand_over(both).value();
         const int member = cluster_.owner(hash_slot(name));
-        round % 2 == 0 ? refuse_connections(cluster_.server(member), 1'500 * kMilli)
-                       : restart(member);
+        refuse_connections(cluster_.server(member), 1'500 * kMilli);
         const auto adopted = await(adopt_all(locks(), text));
         EXPECT_TRUE(adopted) << name << ": " << adopted.error().to_string();
         pass(10 * kSecond);
     }
 }
 
-TEST_F(SimulatedCluster, a_lock_survives_a_restart_and_a_reconnect_during_the_head_start) {
+TEST_F(SimulatedCluster, a_restart_refuses_new_locks_and_adoptions_only_in_its_own_shard) {
+    Lock sent = acquire("b");
+    const std::string text = hand_over(sent).value();
+    restart(0);
+    pass(3 * kSecond);
+    EXPECT_TRUE(shows_quarantine(await(adopt(locks(), text)).error()));
+    EXPECT_TRUE(shows_quarantine(await(locks().acquire("{b}2")).error()));
+    EXPECT_TRUE(await(locks().acquire("a")));
+    pass(kMinute + 2 * kSecond);
+    EXPECT_TRUE(await(locks().acquire("{b}2")));
+}
+
+TEST_F(SimulatedCluster, a_lock_survives_a_restart_and_a_reconnect_during_the_quarantine) {
     Path& path = stage_.network.path(0, 0);
     // The holder asks for its key every 25 ms. If none of these requests is open when the
     // connection ends, the next one waits for the new connection.
@@ -266,7 +277,19 @@ TEST_F(SimulatedCluster, a_lock_survives_a_restart_and_a_reconnect_during_the_he
         path.base = base;
         pass(5 * kSecond);
         EXPECT_TRUE(lock.held());
+        pass(kMinute);
     }
+}
+
+TEST_F(SimulatedCluster, a_holder_restores_the_key_that_a_failover_has_lost) {
+    const Time synced = stage_.world.now();
+    const Lock lock = acquire("b", {.renew = true});
+    cluster_.promote(0, synced);
+    tell_all();
+    ASSERT_FALSE(is_locked("b"));
+    pass(2 * kMinute);
+    EXPECT_TRUE(lock.held());
+    EXPECT_TRUE(is_locked("b"));
 }
 
 TEST_F(SimulatedCluster, a_try_for_more_slots_than_its_service_has_left_is_contended_in_an_outage) {
