@@ -112,7 +112,7 @@ def test_a_snapshot_that_lacks_a_holders_key_is_refused(server):
     with holding(server.uri, *JOB) as holder:
         restart(server)
         until(lambda: server.command("EXISTS", "job"))
-        assert "restore a key" in refusal(server.uri)
+        assert "not found its key" in refusal(server.uri)
         assert finish(holder) == 0
 
 

@@ -222,6 +222,17 @@ TEST_F(GuardEnd, the_mark_is_lossy_once_a_holder_has_had_to_restore_its_key) {
     EXPECT_THAT(server.mark(), HasSubstr("lossy"));
 }
 
+TEST_F(GuardEnd, the_mark_is_lossy_once_a_holder_has_met_an_earlier_holders_key) {
+    Program& program = start_and_use();
+    Lock saved = hold(program);
+    server.save();
+    ASSERT_TRUE(finish(saved.release()));
+    const Lock unsaved = hold(program);
+    server.restart();
+    env.advance(2s);
+    EXPECT_THAT(server.mark(), HasSubstr("lossy"));
+}
+
 // ---- the price for a healthy server ----
 
 using GuardSpeed = GuardTest;

@@ -180,7 +180,7 @@ std::string check_former(const MarkedPrimary& primary, const std::string& run_id
 std::string why_refused(const RunningQuarantine& running, const EndTerms& terms) {
     const protocol::ServerMark& mark = running.mark;
     if (mark.lossy) {
-        return "it may have lost locks: its data is missing or old, a holder has had to restore a "
+        return "it may have lost locks: its data is missing or old, a holder has not found its "
                "key, or an earlier quarantine was still running";
     }
     if (mark.state != protocol::ServerMark::State::failover) return "";
