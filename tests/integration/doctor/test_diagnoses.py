@@ -446,6 +446,7 @@ def server_cannot_save(world):
 def writes_are_paused(world, form):
     world.start()
     world.form, world.limit = form, "2s"
+    until(lambda: world.call("nodes").returncode == 0)  # A server votes only once it has stored its mark.
     world.command("CLIENT PAUSE 600000 WRITE")
     yield Diagnosis("has not answered a write", "CLIENT UNPAUSE", run="no answer", ready=True)
     world.command("CLIENT UNPAUSE")
