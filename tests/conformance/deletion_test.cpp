@@ -34,8 +34,9 @@ class Deletion : public ::testing::Test {
 
 TEST_F(Deletion, needs_no_script_where_the_server_has_a_command_for_it) {
     const bool delex = has({"DELEX", "x", "IFEQ", "y"}), delifeq = has({"DELIFEQ", "x", "y"});
-    server.command({"CONFIG", "RESETSTAT"});
     LockService locks = open(server.uri());
+    ASSERT_TRUE(locks.nodes().get().has_value());  // The first connection runs scripts of its own.
+    server.command({"CONFIG", "RESETSTAT"});
     lock_thrice(locks);
     EXPECT_THAT(server.command({"INFO", "commandstats"}),
                 ::testing::HasSubstr(delex     ? "cmdstat_delex:calls=2,"
