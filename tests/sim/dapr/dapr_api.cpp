@@ -59,7 +59,7 @@ DaprAsk DaprApi::read(env::HttpRequest::Method method, std::string_view target,
     }
     if (target == "/v1.0/metadata") {
         const json component{{"name", store_}, {"type", "lock.redis"}, {"version", "v1"}};
-        const json all{{"id", "sim"}, {"runtimeVersion", "1.16.0"}, {"components", {component}}};
+        const json all{{"id", "sim"}, {"runtimeVersion", "1.19.3"}, {"components", {component}}};
         ask.answer = {200, "application/json", all.dump()};
         return ask;
     }

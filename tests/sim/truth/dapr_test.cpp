@@ -125,7 +125,7 @@ TEST_F(DaprTruth, what_is_asked_wrongly) {
     lock(ask_body("a||b", "me", "1"), "nostore");
     same("POST", "/v1.0-alpha1/nothing/lockstore", "{}");
     EXPECT_EQ(same("GET", "/v1.0/healthz"), "204 ");
-    EXPECT_EQ(same("GET", "/v1.0/metadata"), "200 lockstore lock.redis 1.16.0");
+    EXPECT_EQ(same("GET", "/v1.0/metadata"), "200 lockstore lock.redis 1.19.3");
 }
 
 TEST_F(DaprTruth, a_token_is_asked_for) {
