@@ -1,6 +1,7 @@
 #include "tests/sim/cluster/cluster_judge.h"
 
 #include <algorithm>
+#include <ranges>
 
 #include "lib/nodes/redis/redis_scripts.h"
 #include "lib/protocol/server_mark.h"
@@ -47,9 +48,12 @@ void ClusterJudge::on_command(SimServer& server, Link* link, std::int64_t /*writ
     const bool is_ping = words[0] == "PING" || words[0] == "INFO";
     const bool is_handshake = words[0] == "CLIENT" || words[0] == "SCRIPT";
     if (!must_be_quiet_ || (!is_first && (is_ping || is_handshake))) return;
-    // A promoted member's mark cannot be read while the cluster is down, so programs keep asking.
-    const auto is_promoted = [](const Promotion& each) { return each.at != kNever; };
-    if (!is_first && cluster_.is_down() && std::ranges::any_of(promotions_, is_promoted)) return;
+    // No mark can be read or written while the cluster is down, so programs keep asking.
+    const auto has_changed = [this](int member) { return has_restarted_or_was_promoted(member); };
+    const bool is_for_mark =
+        (words.size() > 1 && words[1] == nodes::kServerMarkScript) ||
+        std::ranges::any_of(std::views::iota(0, SimCluster::kMembers), has_changed);
+    if (!is_first && cluster_.is_down() && is_for_mark) return;
     if (++idle_requests_[link->process().index()] <= kRequestsOfOneReconnect) return;
     verdict.report("quiet", link->process().name() + " is idle, but keeps sending " +
                                 std::string(words[0]) + " to " + server.name());
@@ -105,10 +109,14 @@ void ClusterJudge::check_quarantine(int member, Link& link) {
                                       link.process().name());
 }
 
+bool ClusterJudge::has_restarted_or_was_promoted(int member) const {
+    return cluster_.server(member).redis().started() > plan_.nodes.front().server.wall ||
+           promotions_.at(member).at != kNever;
+}
+
 void ClusterJudge::check_mark(int member, std::string_view text) {
+    if (has_restarted_or_was_promoted(member)) return;
     SimServer& server = cluster_.server(member);
-    const bool has_restarted = server.redis().started() > plan_.nodes.front().server.wall;
-    if (has_restarted || promotions_.at(member).at != kNever) return;
     if (protocol::ServerMark::parse(text).value().shows_loss())
         verdict.report("quarantines", "the healthy " + server.name() + " gets a quarantine");
 }

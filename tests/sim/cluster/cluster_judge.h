@@ -8,7 +8,7 @@
 // - `released`: soon after the faults and the work have ended, the cluster has no lock (rule N15).
 // - `closing`: a close succeeds then (rule R6).
 // - `quiet`: an idle program sends only pings, apart from one reconnect. If the cluster is down
-//   after a failover, it must only keep its connections.
+//   after a restart or failover, it must only keep its connections.
 //
 // An excuse is counted under the name of its row in the known limits. That of a failover which has
 // lost writes covers only their slots, and only for one TTL. It excuses two holders only where the
@@ -85,6 +85,7 @@ class ClusterJudge final : private ServerEvents {
     std::string_view lock_of(std::string_view key) const;
     void check_quarantine(int member, Link& link);
     bool excuses_overlap(const std::string& name, const Share& one, const Share& other);
+    bool has_restarted_or_was_promoted(int member) const;
     void check_mark(int member, std::string_view text);
     bool excuses_leftover(const std::string& key);
 
