@@ -65,7 +65,10 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
         if (!seen.has_served) return {MarkNeed::has_served};
         is_witness = !*seen.has_served;
     }
-    if (!former && !is_witness && !seen.was_replica) return as_new(seen);
+    // A member that restarts after its promotion has only a history from its file to show for it.
+    const bool may_be_successor =
+        seen.in_cluster && !former && !seen.was_replica && !seen.server.history.empty();
+    if (!former && !is_witness && !seen.was_replica && !may_be_successor) return as_new(seen);
 
     // The predecessor may have granted locks until its address moved to this server.
     Nanos event = is_witness ? seen.now : seen.started;
@@ -77,6 +80,7 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
         event = seen.now - seen.replicas->oldest;
     }
     ServerMark mark{seen.server, event_of(seen), as_date(event)};
+    if (may_be_successor) mark.state = MarkState::failover;
     if (seen.was_replica && former) mark.former = former->server.run_id;
     // A restart soon after a promotion must not shorten the time added for the former primary.
     if (former && former->state == MarkState::failover && !former->ended &&

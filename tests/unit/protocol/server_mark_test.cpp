@@ -276,6 +276,14 @@ TEST_F(NextMark, is_lossy_unless_the_predecessors_mark_shows_that_it_had_all_loc
     EXPECT_TRUE(decide("").mark.lossy);
 }
 
+TEST_F(NextMark, a_member_with_a_history_from_its_file_and_no_mark_may_be_a_successor) {
+    seen.server.history = "h";
+    EXPECT_EQ(after(""), "has it served?");
+    seen.in_cluster = true;
+    EXPECT_EQ(after(""), "new h failover 980000 lossy");
+    EXPECT_EQ(after("old - open 5000"), "new h restart 980000");
+}
+
 TEST_F(NextMark, a_promoted_member_of_a_cluster_is_not_lossy_for_lack_of_a_mark) {
     seen.in_cluster = true;
     knew_predecessor_until(970s);
