@@ -13,6 +13,7 @@
 #include <random>
 #include <utility>
 
+#include "lib/nodes/redis/redis_scripts.h"
 #include "tests/support/give_up.h"
 #include "tests/support/resp_commands.h"
 
@@ -33,6 +34,7 @@ sim::WallMicros a_day_ago() { return wall_now() - 86'400'000'000; }
 SimulatedServer::SimulatedServer(Lies lies, const sim::SimRedisState& state)
     : lies_(std::move(lies)), redis_(std::random_device{}(), a_day_ago(), nullptr) {
     redis_.state = state;
+    redis_.load_script(nodes::kProbationScript);
     listener_ = ::socket(AF_INET, SOCK_STREAM | SOCK_CLOEXEC | SOCK_NONBLOCK, 0);
     sockaddr_in here{};
     here.sin_family = AF_INET;
