@@ -60,6 +60,13 @@ func (e event) acquires() bool { return e.kind == "write" || e.kind == "read" }
 func operationsOf(client int, events []event) (operations []porcupine.Operation) {
 	for i, e := range events {
 		last := i+1 == len(events) || events[i+1].acquires()
+		if e.kind == "downgrade" {
+			// It lets readers in before its own token is final, so one of them may get a smaller one.
+			opens := e
+			opens.kind = "open"
+			operations = append(operations,
+				porcupine.Operation{ClientId: client, Input: opens, Call: e.call, Return: e.returned})
+		}
 		switch {
 		case e.kind != "held":
 			e.unused = last

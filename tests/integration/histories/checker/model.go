@@ -21,8 +21,10 @@ func (s state) admits(e event) bool {
 		return s.holders == 0 && 0 <= e.slot && e.slot < e.slots
 	case "read":
 		return !s.writing
-	case "downgrade":
+	case "open":
 		return s.writing
+	case "downgrade":
+		return !s.writing && s.holders > 0
 	}
 	return s.holders > 0
 }
@@ -43,7 +45,7 @@ func lockModel(withTokens bool) porcupine.Model {
 		Init: func() any { return state{} },
 		Step: func(before, input, _ any) (bool, any) {
 			s, e := before.(state), input.(event)
-			if !s.admits(e) || withTokens && e.kind != "end" && !s.count(e) {
+			if !s.admits(e) || withTokens && e.kind != "end" && e.kind != "open" && !s.count(e) {
 				return false, before
 			}
 			if e.acquires() {
