@@ -26,7 +26,8 @@ internal static class ConnectionStringTests
     public static async Task Several_endpoints_have_one_vote_and_follow_a_failover()
     {
         await using var servers = await Servers.Start(2);
-        await using var locks = Open($"{servers.Endpoint(0)},{servers.Endpoint(1)}");
+        // The guard would quarantine the promoted server for longer than the calls wait.
+        await using var locks = new LockService($"{servers.Endpoint(0)},{servers.Endpoint(1)}", new() { RestartGuard = RestartGuard.Off, OnEvent = _ => { } });
         await Until(async () => (await locks.GetNodesAsync()).Single().Cause?.Contains("both claim to be the primary") == true);
         foreach (int primary in new[] { 1, 0 })
         {
