@@ -57,7 +57,7 @@ def check_records(machines: Machines) -> None:
     assert 'quorumlock_job_failing{name="failing"} 1\n' in machines.call("jobs", "--prometheus")
     assert json.loads(machines.call("inspect", "failing", "--json"))["last_run"]["exit_code"] == 1
     machines.run("other", "--prefix", "app:", "--max-ttl", "5s")  # Nobody has ended the quarantine of this prefix.
-    assert machines.listed("--prefix", "app:") == ["other"]
+    assert machines.listed("--prefix", "app:", "--max-ttl", "5s") == ["other"]
     for job in ("failing", "monthly"):
         machines.call("jobs", job, "--forget")
     assert machines.listed() == sorted(JOBS), machines.listed()
