@@ -47,7 +47,8 @@ class GuardedServer {
         ++round_trips;
         std::string replies;
         const std::string bytes = connection.take();
-        for (std::string_view rest = bytes; const std::size_t size = command_size(rest);) {
+        std::string_view rest = bytes;
+        for (std::size_t size = command_size(rest); size > 0; size = command_size(rest)) {
             replies += execute(link->id, rest.substr(0, size));
             rest.remove_prefix(size);
         }

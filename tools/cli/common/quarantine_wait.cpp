@@ -111,6 +111,7 @@ std::optional<Error> QuarantineWait::find_holder() {
 std::optional<Error> QuarantineWait::check_slots() {
     const std::string& name = wanted_.names.front();
     std::vector<Operation<Inspection>> looks;
+    looks.reserve(static_cast<std::size_t>(wanted_.slots));
     for (int slot = 0; slot < wanted_.slots; ++slot)
         looks.push_back(service_.inspect(detail::slot_name(name, slot)));
     int used = 0;

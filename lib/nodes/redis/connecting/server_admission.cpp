@@ -216,7 +216,7 @@ ServerAdmission::Next ServerAdmission::read_mark(Instant now) {
         .span = options_.quarantine,
         .was_replica = server().was_replica,
         .in_cluster = uri_.in_cluster};
-    if (server().replicas == 0) seen_.replicas.emplace();
+    if (server().replicas == 0) seen_.replicas = protocol::Sighting::Replicas{};
     const ServerIdentity known = known_.former().compare(server(), {}, false, now - discounted_);
     // An upper bound, because the clock may have been read as soon as the handshake was sent.
     const auto latest = [this](Instant at) {
