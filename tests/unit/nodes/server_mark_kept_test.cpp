@@ -100,10 +100,10 @@ TEST_F(KeptMarks, only_a_change_that_concerns_a_loss_is_news) {
 
 TEST_F(KeptMarks, the_first_restored_key_makes_the_mark_lossy) {
     admit(kOpen, kOpen);
-    EXPECT_FALSE(kept.on_key_restored());
+    EXPECT_FALSE(kept.note_lost_lock());
     admit(kRestart, kRestart);
-    EXPECT_TRUE(kept.on_key_restored());
-    EXPECT_FALSE(kept.on_key_restored());
+    EXPECT_TRUE(kept.note_lost_lock());
+    EXPECT_FALSE(kept.note_lost_lock());
     EXPECT_EQ(kept.exchange(now), swap(kRestart, "a - restart 5 lossy"));
 }
 

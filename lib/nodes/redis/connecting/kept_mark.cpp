@@ -54,7 +54,7 @@ void KeptMark::open(protocol::ServerData server, Nanos server_now) {
              std::chrono::floor<std::chrono::milliseconds>(server_now), /*granted=*/true}};
 }
 
-bool KeptMark::on_key_restored() {
+bool KeptMark::note_lost_lock() {
     return own_ && own_->mark.shows_loss() && !std::exchange(own_->mark.lossy, true);
 }
 

@@ -34,8 +34,9 @@ class KeptMark {
     void on_admitted(std::optional<protocol::ServerMark> mark, std::string stored, Instant now);
     /// A cluster member has got its first slots. Its clients have been using it, so it is open.
     void open(protocol::ServerData server, Nanos server_now);
-    /// A holder puts a key back. Returns true if the mark does not say yet that one was missing.
-    bool on_key_restored();
+    /// A holder's key is missing, or another owner has it. Returns true if the mark does not say
+    /// yet that a lock was lost.
+    bool note_lost_lock();
 
     /// Returns true if the node must call exchange() every kBetweenReads.
     bool is_watched(bool is_quarantined, Instant now) const noexcept;
