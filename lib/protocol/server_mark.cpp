@@ -22,6 +22,8 @@ constexpr std::array<std::string_view, 4> kMarkStates{"probation", "open", "rest
 /// be newer than the handshake.
 constexpr Nanos kLatestMarkDate = std::chrono::seconds(10);
 
+std::string_view word_for(MarkState state) { return kMarkStates[static_cast<std::size_t>(state)]; }
+
 std::chrono::milliseconds as_date(Nanos time) {
     return std::chrono::ceil<std::chrono::milliseconds>(std::max(time, Nanos{0}));
 }
@@ -42,6 +44,23 @@ MarkDecision as_new(const Sighting& seen) {
     if (!seen.has_served) return {MarkNeed::has_served};
     if (!*seen.has_served) return {.mark = {seen.server, MarkState::probation, as_date(seen.now)}};
     return {.mark = {seen.server, MarkState::open, as_date(seen.started), /*granted=*/true}};
+}
+
+/// The quarantine of `loss` is over for this client, but others may have longer locks.
+MarkDecision after_old_loss(ServerMark loss, const Sighting& seen) {
+    if (!seen.has_served) return {MarkNeed::has_served};
+    loss.granted = *seen.has_served;
+    if (*seen.has_served) return {.mark = std::move(loss)};
+    loss.earlier = {std::exchange(loss.state, MarkState::probation),
+                    std::exchange(loss.since, as_date(seen.now))};
+    return {.mark = std::move(loss)};
+}
+
+ServerMark without_probation(ServerMark mark) {
+    const auto earlier = std::exchange(mark.earlier, std::nullopt);
+    mark.state = earlier ? earlier->state : MarkState::open;
+    if (earlier) mark.since = earlier->since;
+    return mark;
 }
 
 /// Returns true if the former mark does not show that its server had all locks when it ended.
@@ -86,8 +105,9 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
     if (former && former->state == MarkState::failover && !former->ended &&
         former->since + kCutOffPrimaryGrants > mark.since)
         mark.state = MarkState::failover;
-    if (!is_witness && mark.quarantine_end(seen.span) <= seen.now) return as_new(seen);
     mark.lossy = suggests_lost_locks(former, mark, seen);
+    if (!is_witness && mark.quarantine_end(seen.span) <= seen.now)
+        return after_old_loss(std::move(mark), seen);
     return {.mark = std::move(mark)};
 }
 
@@ -102,6 +122,7 @@ void report_predecessor(ServerMark& mark, const Sighting& seen) {
     mark.state = std::max(mark.state, event_of(seen));
     mark.since = std::max(mark.since, last);
     mark.ended.reset();
+    mark.earlier.reset();
 }
 
 }  // namespace
@@ -121,16 +142,21 @@ std::optional<ServerMark> ServerMark::parse(std::string_view text) {
         if (flag.before == "lossy") mark.lossy = true;
         if (flag.before == "ended") mark.ended = parse_date(flag.after);
         if (flag.before == "former") mark.former = flag.after;
+        const auto date = parse_date(flag.after);
+        if (!date || mark.state != State::probation) continue;
+        if (flag.before == "restart") mark.earlier = {State::restart, *date};
+        if (flag.before == "failover") mark.earlier = {State::failover, *date};
     }
     return mark;
 }
 
 std::string ServerMark::text() const {
     return std::format(
-        "{} {} {} {}{}{}{}{}", server.run_id, server.history.empty() ? "-" : server.history,
-        kMarkStates[static_cast<std::size_t>(state)], since.count(), granted ? " granted" : "",
-        lossy ? " lossy" : "", ended ? std::format(" ended={}", ended->count()) : "",
-        former.empty() ? "" : " former=" + former);
+        "{} {} {} {}{}{}{}{}{}", server.run_id, server.history.empty() ? "-" : server.history,
+        word_for(state), since.count(), granted ? " granted" : "", lossy ? " lossy" : "",
+        ended ? std::format(" ended={}", ended->count()) : "",
+        former.empty() ? "" : " former=" + former,
+        earlier ? std::format(" {}={}", word_for(earlier->state), earlier->since.count()) : "");
 }
 
 Nanos ServerMark::quarantine_end(Nanos span) const noexcept {
@@ -151,6 +177,8 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
         if (next.need != MarkNeed::nothing) return next;
     }
     ServerMark& mark = next.mark;
+    if (mark.earlier && without_probation(mark).quarantine_end(seen.span) > seen.now)
+        mark = without_probation(mark);
     if (mark.since > seen.now + kLatestMarkDate) mark.since = as_date(seen.now);
     // A history or the mark of another process warns later programs too, so holders can renew on a
     // full server.
@@ -160,7 +188,7 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
     if (seen.predecessor) report_predecessor(mark, seen);
     if (mark.state != MarkState::probation) return next;
     next.ends_probation = seen.has_waited || seen.now >= mark.since + kProbation;
-    if (next.ends_probation) mark.state = MarkState::open;
+    if (next.ends_probation) mark = without_probation(mark);
     if (next.ends_probation || seen.goes_ahead) mark.granted = true;
     return next;
 }
@@ -181,6 +209,7 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
         stored.state == MarkState::failover && stored.since > known.since)
         stored.ended = stored.since;
     stored.state = std::max(stored.state, known.state);
+    if (stored.state != MarkState::probation) stored.earlier.reset();
     stored.granted |= known.granted;
     stored.lossy |= known.lossy;
     if (stored.former.empty()) stored.former = known.former;

@@ -38,6 +38,12 @@ struct ServerMark {
         failover,  ///< Likewise, and its former primary may have granted more for a while.
     };
 
+    struct Loss {
+        State state = State::restart;
+        std::chrono::milliseconds since{0};
+        bool operator==(const Loss&) const = default;
+    };
+
     ServerData server;
     State state = State::probation;
     std::chrono::milliseconds since{0};
@@ -47,6 +53,9 @@ struct ServerMark {
     std::optional<std::chrono::milliseconds> ended{};
     /// After a failover: the run_id in the former primary's mark. Empty if that has not survived.
     std::string former{};
+    /// On probation: a loss whose quarantine is over for one client, but perhaps not for another
+    /// that has a larger max_ttl.
+    std::optional<Loss> earlier{};
 
     /// nullopt if the text is not a mark.
     static std::optional<ServerMark> parse(std::string_view text);

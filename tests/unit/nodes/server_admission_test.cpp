@@ -229,7 +229,8 @@ TEST_F(Admitting, a_full_server_with_an_older_mark_is_admitted_with_its_quaranti
 TEST_F(Admitting, a_client_that_skips_the_probation_of_a_full_server_remembers_its_grants) {
     server.uptime_s = 500;
     ASSERT_EQ(greet("old - open 5000"), "has it served?");
-    ASSERT_EQ(refuse("NOSCRIPT No matching script."), "write new - probation 1000000");
+    ASSERT_EQ(refuse("NOSCRIPT No matching script."),
+              "write new - probation 1000000 restart=500000");
     EXPECT_EQ(refuse("OOM no memory"), "admit");
     admit();
     EXPECT_TRUE(admission.mark().own().value().mark.granted);

@@ -18,7 +18,8 @@ TEST(ServerMark, reads_what_it_writes) {
     const ServerMark mark{{"a", "h"}, ServerMark::State::failover, 7ms, true, true, 9ms, "b"};
     EXPECT_EQ(mark.text(), "a h failover 7 granted lossy ended=9 former=b");
     EXPECT_EQ(mark_of(mark.text()), mark);
-    for (const char* text : {"a - probation 0", "a - open 1 granted", "a h restart 2 lossy"})
+    for (const char* text : {"a - probation 0", "a - open 1 granted", "a h restart 2 lossy",
+                             "a - probation 9 restart=2", "a h probation 9 failover=2"})
         EXPECT_EQ(mark_of(text).text(), text);
     EXPECT_EQ(mark_of("a - open 1").server.history, "");
 }
@@ -231,9 +232,24 @@ TEST_F(NextMark, a_process_has_one_probation_from_the_first_contact) {
 TEST_F(NextMark, a_server_whose_quarantine_would_be_over_gets_the_probation) {
     seen.has_served = false;
     seen.started = 940s;
-    EXPECT_EQ(after("old - open 5000"), "new - probation 1000000");
+    EXPECT_EQ(after("old - open 5000"), "new - probation 1000000 restart=940000");
     promote({.oldest = 75s});
-    EXPECT_EQ(after("old - open 5000"), "new h probation 1000000");
+    EXPECT_EQ(after("old - open 5000"), "new h probation 1000000 former=old failover=925000");
+}
+
+TEST_F(NextMark, a_client_with_short_locks_leaves_the_date_of_a_loss_to_those_with_long_ones) {
+    const std::string probation = "new - probation 1000000 restart=980000";
+    seen.span = 5s;
+    seen.has_served = true;
+    EXPECT_EQ(after("old - open 5000"), "new - restart 980000 granted");
+    seen.has_served = false;
+    EXPECT_EQ(after("old - open 5000"), probation);
+    EXPECT_EQ(after(probation), probation);
+    seen.has_waited = true;
+    EXPECT_EQ(after(probation), "new - restart 980000 granted");
+    seen.has_waited = false;
+    seen.span = 60s;
+    EXPECT_EQ(after(probation), "new - restart 980000");
 }
 
 TEST_F(NextMark, the_probation_ends_after_2_s_by_the_clock_of_the_server_or_the_client) {
