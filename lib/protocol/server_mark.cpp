@@ -87,17 +87,19 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
     // A member that restarts after its promotion has only a history from its file to show for it.
     const bool may_be_successor =
         seen.in_cluster && !former && !seen.was_replica && !seen.server.history.empty();
-    if (!former && !is_witness && !seen.was_replica && !may_be_successor) return as_new(seen);
+    if (seen.was_replica && !seen.replicas) return {MarkNeed::replicas};
+    // Without a date, a history alone would quarantine each primary that was ever promoted.
+    const bool shows_promotion = seen.was_replica && !seen.replicas->are_hidden;
+    if (!former && !is_witness && !shows_promotion && !may_be_successor) {
+        if (!seen.was_replica && seen.started + seen.span <= seen.now) return as_new(seen);
+        if (!seen.has_lost) return {MarkNeed::has_lost};
+        if (!*seen.has_lost) return as_new(seen);
+    }
 
     // The predecessor may have granted locks until its address moved to this server.
     Nanos event = is_witness ? seen.now : seen.started;
-    if (seen.was_replica) {
-        if (!seen.replicas) return {MarkNeed::replicas};
-        // Otherwise each eviction of the mark would start a quarantine.
-        if (seen.replicas->are_hidden && !former && !is_witness) return as_new(seen);
-        // A promotion disconnects all replicas, so it is older than their connections.
-        event = seen.now - seen.replicas->oldest;
-    }
+    // A promotion disconnects all replicas, so it is older than their connections.
+    if (seen.was_replica) event = seen.now - seen.replicas->oldest;
     ServerMark mark{seen.server, event_of(seen), as_date(event)};
     if (may_be_successor) mark.state = MarkState::failover;
     if (seen.was_replica && former) mark.former = former->server.run_id;
@@ -108,6 +110,10 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
     mark.lossy = suggests_lost_locks(former, mark, seen);
     if (!is_witness && mark.quarantine_end(seen.span) <= seen.now)
         return after_old_loss(std::move(mark), seen);
+    if (!is_witness && !former) {
+        if (!seen.is_over) return {MarkNeed::is_over};
+        if (*seen.is_over) return as_new(seen);
+    }
     return {.mark = std::move(mark)};
 }
 
@@ -186,6 +192,9 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
     next.must_be_stored =
         !has_own && (is_marked ? mark.state == MarkState::probation : !stored && is_unwarned);
     if (seen.predecessor) report_predecessor(mark, seen);
+    // So the first client after a quarantine writes the mark, and leaves the memo `over` with it.
+    if (!has_own && mark.shows_loss() && mark.quarantine_end(seen.span) <= seen.now)
+        mark.granted = true;
     if (mark.state != MarkState::probation) return next;
     next.ends_probation = seen.has_waited || seen.now >= mark.since + kProbation;
     if (next.ends_probation) mark = without_probation(mark);
@@ -203,17 +212,18 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
         stored.since = known.since;
         if (stored.ended < known.since) stored.ended.reset();
     }
-    // A mark never loses this flag. So it was deleted, and a client that found none has dated the
-    // same failover again, although its quarantine is over.
-    if (known.granted && known.state != MarkState::probation && !stored.granted &&
-        stored.state == MarkState::failover && stored.since > known.since)
-        stored.ended = stored.since;
     stored.state = std::max(stored.state, known.state);
     if (stored.state != MarkState::probation) stored.earlier.reset();
     stored.granted |= known.granted;
     stored.lossy |= known.lossy;
     if (stored.former.empty()) stored.former = known.former;
     return stored;
+}
+
+Memo memo_for(const ServerMark& mark, bool is_quarantined) {
+    if (mark.shows_loss()) return is_quarantined && !mark.ended ? Memo::lost : Memo::over;
+    // Only a history would make a later client doubt an open server.
+    return mark.state == MarkState::open && !mark.server.history.empty() ? Memo::over : Memo::none;
 }
 
 ServerMark ended_at(ServerMark mark, Nanos now) {

@@ -67,6 +67,13 @@ struct ServerMark {
     bool operator==(const ServerMark&) const = default;
 };
 
+/// What a server remembers beside its keys, for the case that its mark goes missing.
+enum class Memo : std::uint8_t {
+    none,
+    lost,  ///< A client has quarantined this data.
+    over,  ///< A client has found that this data needs no more quarantine.
+};
+
 /// What a client knows when it has connected to a server.
 struct Sighting {
     /// The server that this client used before, in the place of this one.
@@ -89,8 +96,10 @@ struct Sighting {
     std::optional<Predecessor> predecessor{};
     bool has_waited = false;  ///< This client has waited for the probation of this process.
     bool goes_ahead = false;  ///< A caller cannot wait for it.
-    // These two cost a round trip, so they are empty until next_mark() needs them.
+    // These cost round trips, so they are empty until next_mark() needs them.
     std::optional<bool> has_served{};  ///< The process has finished a probation, for any mark.
+    std::optional<bool> has_lost{};    ///< It has the memo `lost`.
+    std::optional<bool> is_over{};     ///< It has the memo `over`.
     std::optional<Replicas> replicas{};
 };
 
@@ -101,7 +110,7 @@ struct OwnMark {
 };
 
 struct MarkDecision {
-    enum class Need : std::uint8_t { nothing, has_served, replicas };
+    enum class Need : std::uint8_t { nothing, has_served, has_lost, is_over, replicas };
     Need need = Need::nothing;
     ServerMark mark{};  ///< Valid if nothing is needed.
     /// A client may go on only if the server stores the mark. Otherwise one could grant a lock
@@ -116,6 +125,8 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
                        const Sighting& seen);
 /// Adds what this client knows to the stored mark of the same server.
 ServerMark merged(ServerMark stored, const OwnMark& own);
+/// The memo that a client leaves when it reads or writes this mark.
+Memo memo_for(const ServerMark& mark, bool is_quarantined);
 /// The mark after an operator has stated that nothing was lost.
 ServerMark ended_at(ServerMark mark, Nanos now);
 

@@ -18,6 +18,8 @@ extern "C" int LLVMFuzzerTestOneInput(const std::uint8_t* bytes, std::size_t siz
                   .span = 60s,
                   .was_replica = (facts & 1) != 0,
                   .has_served = (facts & 2) != 0,
+                  .has_lost = (facts & 16) != 0,
+                  .is_over = (facts & 32) != 0,
                   .replicas = Sighting::Replicas{.are_hidden = (facts & 4) != 0}};
     if ((facts & 8) != 0) seen.predecessor = {"b", 995s};
 

@@ -35,7 +35,11 @@ struct MarkRules {
     bool allows_overlaps = false;  ///< Only a restored lock must have had no other holder.
     bool former_primary_grants = false;
     bool holders_continue = true;  ///< If not, a quarantined server renews nothing, as with strict.
+    bool loses_marks = false;      ///< A process may lose its own mark, as in an eviction.
+    bool has_onlooker = false;     ///< A program that takes no lock has a tiny max_ttl.
     // Mistakes:
+    bool has_memos = true;
+    bool keeps_old_losses = true;
     bool has_probation = true;
     bool compares = true;
     bool heeds_grants = true;
@@ -59,6 +63,9 @@ class MarkWorld {
         if (may_fail && (!keeps_data || now_.copy.mark.process != 0) &&
             now_.former_until <= now_.time)
             open.push_back({0, kFails});
+        if (rules_.loses_marks && now_.process > 1 && now_.data.mark.process == now_.process)
+            open.push_back({0, kLosesMark});
+        if (rules_.has_onlooker && now_.process > 1) open.push_back({0, kLooks});
         for (std::uint8_t who = 0; who < 2; ++who) {
             const Program& its = now_.programs.at(who);
             if (its.phase == Phase::away) open.push_back({who, kReads});
@@ -80,6 +87,8 @@ class MarkWorld {
         if (move.choice == kTicks) tick();
         if (move.choice == kSaves) now_.copy = now_.data;
         if (move.choice == kFails) fail();
+        if (move.choice == kLosesMark) now_.data.mark = {};
+        if (move.choice == kLooks) look();
         if (move.choice == kNotices) its.phase = Phase::away;
         if (move.choice == kExits) its = {.valid_until = its.valid_until};
         if (move.choice == kAcquires) acquire(move.actor);
@@ -106,6 +115,8 @@ class MarkWorld {
         constexpr std::array<const char*, kActs> kWords{"time passes",
                                                         "the data is copied",
                                                         "the server fails",
+                                                        "the mark is deleted",
+                                                        "the onlooker connects",
                                                         " reads the mark",
                                                         " writes the mark",
                                                         " goes ahead",
@@ -123,6 +134,8 @@ class MarkWorld {
         kTicks,
         kSaves,
         kFails,
+        kLosesMark,
+        kLooks,
         kReads,
         kWrites,
         kGoesAhead,
@@ -141,6 +154,7 @@ class MarkWorld {
         ServerMark::State state{};
         std::uint8_t since = 0;
         bool granted = false;
+        bool has_earlier = false;  ///< A restart, at the start of the process.
         bool operator==(const Mark&) const = default;
     };
     struct Data {
@@ -161,7 +175,7 @@ class MarkWorld {
     struct State {
         std::uint8_t time = 0, process = 1, started = 0;
         std::uint8_t former_until = 0;  ///< The former primary grants locks until then.
-        bool has_served = false, has_hidden_gap = false;
+        bool has_served = false, has_lost = false, is_over = false, has_hidden_gap = false;
         Data data{}, copy{}, former{};
         std::array<Program, 2> programs{};
     };
@@ -198,16 +212,41 @@ class MarkWorld {
         now_.data = rules_.fault == Fault::empty_restart ? Data{} : now_.copy;
         ++now_.process;
         now_.started = now_.time;
-        now_.has_served = false;
+        now_.has_served = now_.has_lost = now_.is_over = false;
         end_handshakes();
     }
 
-    static std::optional<ServerMark> decoded(const Mark& mark) {
+    static std::chrono::milliseconds date(std::uint8_t time) {
+        return std::chrono::floor<std::chrono::milliseconds>(time * kTick);
+    }
+
+    std::optional<ServerMark> decoded(const Mark& mark) const {
         if (mark.process == 0) return std::nullopt;
-        return ServerMark{{std::to_string(mark.process), ""},
-                          mark.state,
-                          std::chrono::floor<std::chrono::milliseconds>(mark.since * kTick),
-                          mark.granted};
+        ServerMark whole{
+            {std::to_string(mark.process), ""}, mark.state, date(mark.since), mark.granted};
+        if (mark.has_earlier) whole.earlier = {ServerMark::State::restart, date(now_.started)};
+        return whole;
+    }
+
+    Mark encoded(const ServerMark& mark) const {
+        return {now_.process, mark.state, static_cast<std::uint8_t>(mark.since / kTick),
+                mark.granted, mark.earlier && rules_.keeps_old_losses};
+    }
+
+    void look() {
+        protocol::Sighting seen = sighting({}, /*goes_ahead=*/false);
+        seen.span = {};
+        const auto next = protocol::next_mark(decoded(now_.data.mark), std::nullopt, seen);
+        now_.has_served |= next.ends_probation;
+        now_.data.mark = encoded(next.mark);
+    }
+
+    /// A server keeps the memo even if it does not replace the mark.
+    void leave_memo(const ServerMark& mark) {
+        if (!rules_.loses_marks || !rules_.has_memos) return;
+        const auto memo = memo_for(mark, mark.quarantine_end(kTtl * kTick) > now_.time * kTick);
+        now_.has_lost |= memo == protocol::Memo::lost;
+        now_.is_over |= memo == protocol::Memo::over;
     }
 
     protocol::Sighting sighting(const Program& its, bool goes_ahead) const {
@@ -219,6 +258,8 @@ class MarkWorld {
             .was_replica = now_.process > 1 && rules_.fault == Fault::lossy_failover,
             .goes_ahead = goes_ahead,
             .has_served = now_.has_served || !rules_.has_probation,
+            .has_lost = now_.has_lost,
+            .is_over = now_.is_over,
             .replicas = protocol::Sighting::Replicas{}};
         if (its.used != 0 && its.used != now_.process)
             seen.predecessor = {std::to_string(its.used), its.used_at * kTick};
@@ -229,10 +270,10 @@ class MarkWorld {
         const protocol::MarkDecision next =
             protocol::next_mark(decoded(its.read), std::nullopt, sighting(its, goes_ahead));
         const ServerMark& mark = next.mark;
-        const Mark wanted{now_.process, mark.state, static_cast<std::uint8_t>(mark.since / kTick),
-                          mark.granted};
+        const Mark wanted = encoded(mark);
         if (next.ends_probation) now_.has_served = true;
         if (wanted != its.read) {
+            leave_memo(mark);
             if (rules_.compares && now_.data.mark != its.read) {
                 its.read = now_.data.mark;
                 return;
@@ -312,6 +353,23 @@ TEST(FullMarkModel, G10_also_after_two_restarts) {
 
 TEST(MarkModel, G10_a_failover_may_lose_locks) {
     expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover}, 1468145);
+}
+
+TEST(FullMarkModel, G10_a_quarantine_outlasts_its_mark) {
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .loses_marks = true}, 1);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover, .loses_marks = true}, 2);
+}
+
+TEST(MarkModel, G10_that_needs_the_memos) {
+    EXPECT_EQ(finding_of({.fault = Fault::old_snapshot, .loses_marks = true, .has_memos = false}),
+              "two programs hold the lock");
+}
+
+TEST(FullMarkModel, G10_a_small_max_ttl_shortens_no_other_programs_quarantine) {
+    MarkRules rules{.fault = Fault::old_snapshot, .has_onlooker = true};
+    expect_holds<MarkWorld>(rules, 3);
+    rules.keeps_old_losses = false;
+    EXPECT_EQ(finding_of(rules), "two programs hold the lock");
 }
 
 TEST(MarkModel, G10_the_former_primary_needs_more_time) {

@@ -108,10 +108,9 @@ void RedisNode::update_record(std::span<const RecordEntry> entries) {
 void RedisNode::keep_mark_at(std::string key) {
     if (!mark().set_key(std::move(key)) || !connector_.ready()) return;
     const auto data = connector_.admission().data();
-    const auto& own = mark().own();
-    if (data && !quarantined() && (!own || own->mark.shows_loss()))
-        mark().open(*data, own ? Nanos(own->mark.since) : clock_.to_server(env_.event_now()));
-    exchange_mark();  // Until then, a new client takes a former replica for just promoted.
+    if (data && !quarantined() && !mark().own())
+        mark().open(*data, clock_.to_server(env_.event_now()));
+    exchange_mark();
 }
 
 void RedisNode::watch_mark() {
@@ -125,7 +124,8 @@ void RedisNode::watch_mark() {
 
 void RedisNode::exchange_mark() {
     if (replies() && pipeline_.backlog() < options_.max_backlog) {
-        const std::string command = mark().exchange(env_.event_now());
+        const std::string command =
+            mark().exchange(quarantined(), options_.quarantine, env_.event_now());
         if (!command.empty()) sender_.exchange_mark(command);
     }
     watch_mark();

@@ -31,7 +31,7 @@ extern const std::string_view kWatchScript;
 extern const std::string_view kMarkScript;
 extern const std::string_view kReadMarkScript;
 
-extern const std::string_view kServerMarkScript;
+extern const std::string_view kServerMarkScript, kDigestScript;
 extern const std::string_view kProbationScript, kProbationSha;
 extern const std::string_view kPromotionScript;
 extern const std::string_view kSelectScript;

@@ -135,7 +135,7 @@ void Commands::read_script(SimServer& server, Link& link, std::int64_t written,
     if (words.size() < 5 || words[1] == nodes::kRecordScript || words[1] == nodes::kInspectScript)
         return;
     if (words[3].starts_with(nodes::kWriterPrefix) || words[1] == nodes::kSurveyScript ||
-        words[1] == nodes::kWatchScript || words[1] == nodes::kServerMarkScript)
+        words[1] == nodes::kWatchScript || words[3].contains(kMarkKey))
         return;
     const std::size_t token = words[2] == "2" ? 5 : 4;
     if (words[1] == nodes::kAcquireSha || words[1] == nodes::kAcquireScript) {

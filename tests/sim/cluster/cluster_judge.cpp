@@ -51,7 +51,7 @@ void ClusterJudge::on_command(SimServer& server, Link* link, std::int64_t /*writ
     // No mark can be read or written while the cluster is down, so programs keep asking.
     const auto has_changed = [this](int member) { return has_restarted_or_was_promoted(member); };
     const bool is_for_mark =
-        (words.size() > 1 && words[1] == nodes::kServerMarkScript) ||
+        (words.size() > 3 && words[3].contains(kMarkKey)) ||
         std::ranges::any_of(std::views::iota(0, SimCluster::kMembers), has_changed);
     if (!is_first && cluster_.is_down() && is_for_mark) return;
     if (++idle_requests_[link->process().index()] <= kRequestsOfOneReconnect) return;

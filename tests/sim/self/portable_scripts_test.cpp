@@ -65,7 +65,8 @@ TEST_F(PortableScripts, they_work_under_faults) {
           nodes::kFindDeleteScript, nodes::kSwapScript, nodes::kAcquireSharedScript,
           nodes::kRaiseSharedScript, nodes::kSharedScript, nodes::kAnnounceScript,
           nodes::kLineScript, nodes::kMarkScript, nodes::kReadMarkScript, nodes::kPromotionScript,
-          nodes::kRecordScript, nodes::kServerMarkScript, nodes::kProbationScript}) {
+          nodes::kRecordScript, nodes::kServerMarkScript, nodes::kProbationScript,
+          nodes::kDigestScript}) {
         EXPECT_TRUE(LuaEngine::of_this_thread().has_run(sha1_hex(script))) << script.substr(0, 200);
     }
 }

@@ -36,9 +36,7 @@ bool is_ask(const std::vector<std::string_view>& words) {
     if (!words[0].starts_with("EVAL"))
         return words[0] == "SET" && words[1].find(nodes::kCounterPrefix) == words[1].npos;
     if (words[1] == nodes::kRecordScript || words[1] == nodes::kFindDeleteScript) return false;
-    if (words[1] == nodes::kServerMarkScript || words[1] == nodes::kProbationScript ||
-        words[1] == nodes::kProbationSha)
-        return false;
+    if (words.size() > 3 && words[3].contains(kMarkKey)) return false;
     if (std::ranges::find(words, "leave") != words.end()) return false;  // It is like an undo.
     const bool shared = words[1] == nodes::kSharedSha || words[1] == nodes::kSharedScript;
     return words.size() != (shared ? 6 : 5);

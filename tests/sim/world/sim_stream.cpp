@@ -42,10 +42,7 @@ bool is_ask(std::string_view bytes) {
         return true;  // of a holder's note, behind a proxy
     if (script.starts_with(nodes::kRecordScript)) return false;
     if (script.starts_with(nodes::kInfoScript)) return false;
-    for (const auto of_mark :
-         {nodes::kServerMarkScript, nodes::kProbationScript, nodes::kProbationSha}) {
-        if (script.starts_with(of_mark)) return false;
-    }
+    if (script.contains(kMarkKey)) return false;
     if (script.starts_with(nodes::kFindDeleteScript)) return false;
     if (bytes.starts_with("*4\r\n$5\r\nDELEX") || bytes.starts_with("*3\r\n$7\r\nDELIFEQ"))
         return false;

@@ -84,7 +84,9 @@ const Script* find_script(std::string_view word) {
         {nodes::kPromotionScript, "", "PROMOTION", "1"},
         {nodes::kServerMarkScript, "", "SERVER_MARK", "1"},
         {nodes::kProbationScript, nodes::kProbationSha, "PROBATION", "0"},
+        {nodes::kDigestScript, "", "DIGEST", "0"},
     };
+    if (word.starts_with(nodes::kServerMarkScript)) word = nodes::kServerMarkScript;  // a memo
     for (const Script& script : kScripts) {
         if (word == script.text || word == script.sha) return &script;
     }

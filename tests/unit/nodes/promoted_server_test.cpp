@@ -25,6 +25,7 @@ class PromotedServer : public RedisNodeTest {
         };
     }
     virtual std::string reply_to(const std::string& command) {
+        if (command.contains(": DIGEST")) return "-ERR no sha1hex\r\n";
         if (command.contains(": SERVER_MARK")) return swap_mark(split(command, '|'));
         if (command.contains(": PROBATION")) return testing::bulk("served");
         if (command.contains(": GET ")) return read(command.substr(command.find("quorumlock")));

@@ -70,6 +70,7 @@ class Admitting : public ::testing::Test {
     Instant now{s(1000)};
     Nanos clock_shift{0};
     bool hides_clock = false;
+    std::string no_memo = "NOSCRIPT No matching script.";
     std::optional<FormerPrimary> former_primary;
     const NodeUri uri{};
     const NodeOptions options{.connect_timeout = s(1),
@@ -88,8 +89,11 @@ class Admitting : public ::testing::Test {
         made.text = text;
         return made;
     }
-    std::string text_of(const ServerAdmission::Next& next) const {
+    /// The server has no memos.
+    std::string text_of(const ServerAdmission::Next& next) {
         using Action = ServerAdmission::Next::Action;
+        if (next.command.contains(kDigestScript)) return reply("digest");
+        if (next.command.contains("\ndigest\r")) return refuse(no_memo);
         if (next.action == Action::admit) return "admit";
         if (next.action == Action::impossible) return "impossible";
         if (next.action == Action::fail) return "fail: " + next.cause.text;
@@ -255,6 +259,11 @@ TEST_F(Admitting, a_member_is_admitted_while_the_slot_of_its_mark_moves) {
 TEST_F(Admitting, an_error_that_passes_is_not_taken_for_a_missing_mark) {
     for (const char* error : {"LOADING Redis is loading", "CLUSTERDOWN The cluster is down"})
         EXPECT_THAT(greet("", error), ::testing::StartsWith("fail")) << error;
+}
+
+TEST_F(Admitting, an_error_that_passes_is_not_taken_for_a_missing_memo) {
+    no_memo = "BUSY Redis is busy running a script.";
+    EXPECT_THAT(greet(""), ::testing::StartsWith("fail"));
 }
 
 TEST_F(Admitting, an_unknown_error_counts_as_a_refusal_only_if_it_repeats) {

@@ -7,6 +7,8 @@
 
 #include "lib/nodes/redis/connecting/kept_mark.h"
 
+#include "lib/nodes/redis/connecting/mark_commands.h"
+
 namespace quorumlock::nodes {
 namespace {
 
@@ -20,10 +22,12 @@ class KeptMarks : public ::testing::Test {
         kept.on_admitted(protocol::ServerMark::parse(own), std::string(stored), now);
     }
     static std::string swap(std::string_view stored, std::string_view wanted) {
-        return mark_swap_command("mark", stored, wanted);
+        return mark_swap_command("mark", stored, wanted, "-- a  lost");
     }
+    std::string exchange(Instant at) { return kept.exchange(/*is_quarantined=*/true, s(60), at); }
+    std::string exchange() { return exchange(now); }
     KeptMark::News read(std::string_view stored) {
-        EXPECT_NE(kept.exchange(now), "");
+        EXPECT_NE(exchange(), "");
         return kept.on_reply(stored);
     }
     std::string own() const { return kept.own().value().mark.text(); }
@@ -48,7 +52,7 @@ TEST_F(KeptMarks, a_client_that_went_ahead_watches_until_the_probation_is_over) 
 
 TEST_F(KeptMarks, a_refused_mark_is_written_until_the_server_has_it) {
     admit(kRestart, "old - open 1");
-    EXPECT_EQ(kept.exchange(now), swap("old - open 1", kRestart));
+    EXPECT_EQ(exchange(), swap("old - open 1", kRestart));
     kept.on_error(/*is_forbidden=*/false);
     EXPECT_TRUE(kept.is_watched(/*is_quarantined=*/false, now));
     EXPECT_FALSE(read(kRestart).repeats);
@@ -56,12 +60,12 @@ TEST_F(KeptMarks, a_refused_mark_is_written_until_the_server_has_it) {
 }
 
 TEST_F(KeptMarks, nothing_is_sent_without_a_mark_beside_an_open_command_or_against_the_acl) {
-    EXPECT_EQ(kept.exchange(now), "");
+    EXPECT_EQ(exchange(), "");
     admit(kRestart, kRestart);
-    EXPECT_EQ(kept.exchange(now), swap(kRestart, kRestart));
-    EXPECT_EQ(kept.exchange(now), "");
+    EXPECT_EQ(exchange(), swap(kRestart, kRestart));
+    EXPECT_EQ(exchange(), "");
     kept.on_error(/*is_forbidden=*/true);
-    EXPECT_EQ(kept.exchange(now), "");
+    EXPECT_EQ(exchange(), "");
     EXPECT_FALSE(kept.is_watched(/*is_quarantined=*/true, now));
 }
 
@@ -71,7 +75,7 @@ TEST_F(KeptMarks, a_missing_or_garbled_mark_is_put_back_and_ends_no_quarantine) 
         const KeptMark::News news = read(stored);
         EXPECT_FALSE(news.has_changed);
         EXPECT_TRUE(news.repeats);
-        EXPECT_EQ(kept.exchange(now), swap(stored, kRestart));
+        EXPECT_EQ(exchange(), swap(stored, kRestart));
     }
 }
 
@@ -88,7 +92,7 @@ TEST_F(KeptMarks, an_end_counts_only_for_the_servers_run_id_and_history) {
 TEST_F(KeptMarks, the_mark_of_a_successor_is_left_alone) {
     admit(kOpen, kOpen);
     EXPECT_FALSE(read("b - restart 9").repeats);
-    EXPECT_EQ(kept.exchange(now), swap("b - restart 9", "b - restart 9"));
+    EXPECT_EQ(exchange(), mark_swap_command("mark", "b - restart 9", "b - restart 9"));
 }
 
 TEST_F(KeptMarks, only_a_change_that_concerns_a_loss_is_news) {
@@ -104,7 +108,7 @@ TEST_F(KeptMarks, the_first_restored_key_makes_the_mark_lossy) {
     admit(kRestart, kRestart);
     EXPECT_TRUE(kept.note_lost_lock());
     EXPECT_FALSE(kept.note_lost_lock());
-    EXPECT_EQ(kept.exchange(now), swap(kRestart, "a - restart 5 lossy"));
+    EXPECT_EQ(exchange(), swap(kRestart, "a - restart 5 lossy"));
 }
 
 TEST_F(KeptMarks, a_mark_that_never_stays_causes_no_endless_loop) {
@@ -116,19 +120,24 @@ TEST_F(KeptMarks, a_mark_that_never_stays_causes_no_endless_loop) {
 
 TEST_F(KeptMarks, a_new_key_gets_the_mark_whatever_the_former_key_replies) {
     admit(kOpen, kOpen);
-    kept.exchange(now);
+    exchange();
     EXPECT_FALSE(kept.set_key("mark"));
     EXPECT_TRUE(kept.set_key("other"));
     kept.on_reply(kOpen);
     EXPECT_TRUE(kept.is_watched(/*is_quarantined=*/false, now));
-    EXPECT_EQ(kept.exchange(now), mark_swap_command("other", "", kOpen));
+    EXPECT_EQ(exchange(), mark_swap_command("other", "", kOpen));
+}
+
+TEST_F(KeptMarks, a_memo_is_one_comment_whatever_the_server_calls_itself) {
+    EXPECT_EQ(memo_text(protocol::Memo::over, {"a\nb", "h\r"}, s(60)),
+              "-- a_b h_ lost and waited 60000");
 }
 
 TEST_F(KeptMarks, a_mark_is_old_10_s_after_it_was_read) {
     admit(kOpen, kOpen);
     EXPECT_FALSE(kept.is_old(now + s(9)));
     EXPECT_TRUE(kept.is_old(now + s(10)));
-    kept.exchange(now + s(10));
+    exchange(now + s(10));
     EXPECT_FALSE(kept.is_old(now + s(19)));
 }
 

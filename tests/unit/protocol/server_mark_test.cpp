@@ -63,9 +63,9 @@ TEST(ServerMark, a_merge_keeps_what_either_side_knows) {
         // Another client has corrected the date, or has undone the end.
         {"restart 5", "restart 9", true, "restart 5"},
         {"restart 8 granted", "restart 5 granted ended=7", true, "restart 8 granted"},
-        // A client that found no mark has dated a failover again whose quarantine is over.
-        {"failover 9", "failover 5 granted", true, "failover 9 granted ended=9"},
-        {"failover 9", "failover 5", true, "failover 9"},
+        // Only an operator ends a quarantine early.
+        {"failover 9", "failover 5 granted", true, "failover 9 granted"},
+        {"probation 9 restart=2", "restart 5", true, "restart 5"},
         // The server has refused this client's later date.
         {"restart 5", "restart 9", false, "restart 9"},
         {"restart 5 granted ended=7", "restart 9", false, "restart 9 granted"},
@@ -88,6 +88,8 @@ class NextMark : public ::testing::Test {
     std::string after(std::string_view stored) const {
         const MarkDecision next = decide(stored);
         if (next.need == MarkDecision::Need::has_served) return "has it served?";
+        if (next.need == MarkDecision::Need::has_lost) return "has it lost locks?";
+        if (next.need == MarkDecision::Need::is_over) return "is that over?";
         return next.need == MarkDecision::Need::replicas ? "has it replicas?" : next.mark.text();
     }
     void promote(Sighting::Replicas replicas = {}) {
@@ -98,14 +100,20 @@ class NextMark : public ::testing::Test {
     }
     void knew_predecessor_until(Nanos time) { seen.predecessor = {"old", time}; }
 
-    Sighting seen{.server = {"new", ""}, .now = 1000s, .started = 980s, .span = 60s};
+    Sighting seen{.server = {"new", ""},
+                  .now = 1000s,
+                  .started = 980s,
+                  .span = 60s,
+                  .has_lost = false,
+                  .is_over = false};
     std::optional<OwnMark> own;
 };
 
 // ---- evidence ----
 
 TEST_F(NextMark, a_settled_mark_of_this_server_needs_no_question_and_no_change) {
-    for (const char* text : {"new - open 5000 granted", "new - restart 980000", "new - restart 5"})
+    for (const char* text :
+         {"new - open 5000 granted", "new - restart 980000", "new - restart 5 granted"})
         EXPECT_EQ(after(text), text);
 }
 
@@ -214,6 +222,44 @@ TEST_F(NextMark, must_be_stored_if_later_clients_would_take_the_server_for_new) 
     EXPECT_FALSE(decide("new - open 990000").must_be_stored);
     promote();
     EXPECT_FALSE(decide("").must_be_stored) << "its history warns them";
+}
+
+// ---- a mark that has gone missing ----
+
+TEST_F(NextMark, a_memo_keeps_the_quarantine_of_a_young_server) {
+    seen.has_served = true;
+    seen.has_lost.reset();
+    seen.is_over.reset();
+    EXPECT_EQ(after(""), "has it lost locks?");
+    seen.has_lost = true;
+    EXPECT_EQ(after(""), "is that over?");
+    seen.is_over = false;
+    EXPECT_EQ(after(""), "new - restart 980000 lossy");
+    seen.is_over = true;
+    EXPECT_EQ(after(""), "new - open 980000 granted");
+    seen.has_lost.reset();
+    seen.started = 940s;
+    EXPECT_EQ(after(""), "new - open 940000 granted") << "an old server is not asked";
+}
+
+TEST_F(NextMark, a_memo_keeps_the_quarantine_of_a_promoted_server_that_hides_its_replicas) {
+    promote({.are_hidden = true});
+    seen.has_lost = true;
+    EXPECT_EQ(after(""), "new h failover 1000000 lossy");
+}
+
+TEST_F(NextMark, a_memo_spares_a_former_replica_another_quarantine_unless_somebody_knows_more) {
+    promote();
+    seen.has_served = seen.is_over = true;
+    EXPECT_EQ(after(""), "new h open 1000 granted");
+    EXPECT_EQ(after("old - open 5000"), "new h failover 1000000 former=old");
+    knew_predecessor_until(995s);
+    EXPECT_EQ(after(""), "new h failover 1000000 lossy");
+}
+
+TEST_F(NextMark, the_first_client_after_a_quarantine_writes_the_mark) {
+    EXPECT_EQ(after("new - restart 940001"), "new - restart 940001");
+    EXPECT_EQ(after("new - restart 940000"), "new - restart 940000 granted");
 }
 
 // ---- the probation ----

@@ -39,6 +39,43 @@ TEST_F(GuardEvidence, an_evicted_mark_does_not_hide_a_failover) {
     EXPECT_NEAR(seconds_until_lock(start()), kAfterFailover, kTolerance);
 }
 
+TEST_F(GuardEvidence, a_quarantine_outlasts_its_mark) {
+    use_once();
+    server.save();
+    server.restart();
+    quit(start());
+    env.advance(10s);
+    server.run({"DEL", GuardedServer::kMarkKey});
+    EXPECT_NEAR(seconds_until_lock(start()), kAfterRestart - 10, kTolerance);
+}
+
+TEST_F(GuardEvidence, a_former_replica_has_one_quarantine_however_often_its_mark_is_evicted) {
+    for (const bool first_program_stays : {true, false}) {
+        server.fail_over();
+        Program& first = start();
+        if (!first_program_stays) quit(first);
+        env.advance(80s);
+        quit(first_program_stays ? first : start());
+        for (int eviction = 0; eviction < 2; ++eviction) {
+            server.run({"DEL", GuardedServer::kMarkKey});
+            Program& later = start();
+            EXPECT_LT(seconds_until_lock(later), 3) << first_program_stays;
+            quit(later);
+        }
+    }
+}
+
+TEST_F(GuardEvidence, a_program_with_short_locks_hides_no_restart_from_the_others) {
+    use_once();
+    server.save();
+    server.restart();
+    env.advance(10s);
+    Program& first = start({.max_ttl = 1s});
+    env.advance(5s);
+    quit(first);
+    EXPECT_NEAR(seconds_until_lock(start()), kAfterRestart - 15, kTolerance);
+}
+
 TEST_F(GuardEvidence, a_new_program_waits_for_a_majority_of_several_servers_that_has_failed_over) {
     add_server(), add_server();
     use_once();

@@ -13,6 +13,7 @@
 #include "lib/base/bounds.h"
 #include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/connecting/mark_commands.h"
 #include "lib/nodes/redis/record_text.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -231,8 +232,23 @@ void RedisCheckup::ask_mark() {
     ask({Part::served}, {"EVALSHA", kProbationSha, "0", key});
 }
 
+void RedisCheckup::ask_digests() {
+    const std::string key = server_mark_key(options_.prefix, options_.node_id, options_.tag);
+    for (const protocol::Memo memo : {protocol::Memo::lost, protocol::Memo::over}) {
+        questions_.ask_encoded(
+            memo_digest_command(key, memo_text(memo, facts_.data(), options_.quarantine)));
+        open_.push_back({Part::digest});
+    }
+    questions_.send();
+}
+
 /// Whether and when it was promoted. A replica needs the permission after its own promotion.
 void RedisCheckup::ask_history() {
+    const std::string key = server_mark_key(options_.prefix, options_.node_id, options_.tag);
+    for (std::size_t i = 0; i < digests_.size() && !digests_[i].empty(); ++i) {
+        questions_.ask_encoded(memo_probe_command(key, digests_[i]));
+        open_.push_back({i == 0 ? Part::lost : Part::over});
+    }
     if (facts_.has_history()) ask({Part::statistics}, {"INFO", "stats", "commandstats"});
     if (facts_.is_replica() || facts_.count("connected_slaves") > 0)
         ask({Part::replicas}, {"CLIENT", "LIST", "TYPE", "replica"});
@@ -360,6 +376,9 @@ void RedisCheckup::on_answer(std::size_t index, const resp::Value& reply) {
         case Part::mark:
         case Part::mark_right:
         case Part::served:
+        case Part::digest:
+        case Part::lost:
+        case Part::over:
         case Part::statistics:
         case Part::replicas:
             return take_mark(question.part, reply);
@@ -493,6 +512,10 @@ void RedisCheckup::take_mark(Part part, const resp::Value& reply) {
     const bool is_text = reply.type == resp::Type::string;
     if (part == Part::served) {
         facts_.has_served_probation = is_text;
+    } else if (part == Part::digest) {
+        digests_.emplace_back(is_text ? reply.text : "");
+    } else if (part == Part::lost || part == Part::over) {
+        (part == Part::lost ? facts_.has_memo_lost : facts_.has_memo_over) = is_text;
     } else if (part == Part::statistics) {
         facts_.never_replicated = never_replicated(reply.text);
     } else if (part == Part::replicas && is_text) {
@@ -554,6 +577,7 @@ void RedisCheckup::on_batch_answered() {
         ask_scan();
         return;
     }
+    if (facts_.mark == "" && !facts_.is_replica() && digests_.empty()) return ask_digests();
     if (!std::exchange(subscribed_, true)) {
         ask_last();
         return;

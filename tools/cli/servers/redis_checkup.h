@@ -33,6 +33,7 @@ struct CheckupOptions {
     Nanos scan_max_ttl = Nanos::max();  ///< Keys that live longer count as odd too.
     std::string prefix;                 ///< In front of `resource`, `scan_pattern` and all keys.
     bool reads_mark = false;  ///< Also asks all that a client needs to judge the server's mark.
+    Nanos quarantine{0};      ///< Its length after a restart.
     std::string node_id;      ///< In a cluster.
 };
 
@@ -88,6 +89,9 @@ class RedisCheckup final : private QuestionEvents {
         mark,
         mark_right,
         served,
+        digest,
+        lost,  ///< The memo, as is the next one.
+        over,
         statistics,
         replicas,
         clock,
@@ -107,6 +111,7 @@ class RedisCheckup final : private QuestionEvents {
     void ask_first();
     void ask_rights();
     void ask_mark();
+    void ask_digests();
     void ask_history();
     void ask_last();
     void ask_clock();
@@ -128,7 +133,8 @@ class RedisCheckup final : private QuestionEvents {
     RedisQuestions questions_;
     std::vector<Question> open_;  ///< The questions of this batch.
     int clock_looks_ = 0;
-    bool subscribed_ = false;  ///< Or it was refused. No question can follow it.
+    std::vector<std::string> digests_;  ///< Of the memos `lost` and `over`.
+    bool subscribed_ = false;           ///< Or it was refused. No question can follow it.
     std::string cursor_ = "0";
     std::vector<std::string> keys_;  ///< From the last SCAN, in the order of their PTTLs.
     std::size_t next_key_ = 0;

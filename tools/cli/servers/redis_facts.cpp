@@ -81,18 +81,13 @@ bool RedisFacts::is_replica() const { return is_replica_now(info); }
 
 bool RedisFacts::has_history() const { return was_replica(info); }
 
-namespace {
-
-protocol::ServerData data_of(const RedisFacts& facts) {
-    return {std::string(facts.run_id()),
-            std::string(facts.has_history() ? facts.field("master_replid") : "")};
+protocol::ServerData RedisFacts::data() const {
+    return {std::string(run_id()), std::string(has_history() ? field("master_replid") : "")};
 }
-
-}  // namespace
 
 std::optional<protocol::ServerMark> RedisFacts::own_mark() const {
     auto stored = protocol::ServerMark::parse(mark.value_or(""));
-    return stored && data_of(*this).is_named_in(stored->server) ? stored : std::nullopt;
+    return stored && data().is_named_in(stored->server) ? stored : std::nullopt;
 }
 
 std::optional<protocol::ServerMark> RedisFacts::expected_mark(Nanos span) const {
@@ -102,12 +97,14 @@ std::optional<protocol::ServerMark> RedisFacts::expected_mark(Nanos span) const 
     const bool has_only_restarted =
         never_replicated && count("repl_backlog_first_byte_offset") == count("second_repl_offset");
     const protocol::Sighting seen{
-        .server = data_of(*this),
+        .server = data(),
         .now = *wall,
         .started = *wall - clamped<std::chrono::seconds>(*up),
         .span = span,
         .was_replica = has_history() && !has_only_restarted,
         .has_served = has_served_probation,
+        .has_lost = has_memo_lost,
+        .is_over = has_memo_over,
         .replicas = protocol::Sighting::Replicas{!client_list_refused.empty(), oldest_replica}};
     return protocol::next_mark(protocol::ServerMark::parse(*mark), std::nullopt, seen).mark;
 }

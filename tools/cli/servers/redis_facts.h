@@ -140,6 +140,7 @@ struct RedisFacts {
     std::optional<Nanos> wall;        ///< Its clock at `asked`, since 1970.
     Nanos oldest_replica{0};          ///< The age of that connection.
     bool has_served_probation = false;
+    bool has_memo_lost = false, has_memo_over = false;  ///< Only asked if it has no mark.
     bool never_replicated = false;  ///< Its statistics show that it was never a replica.
     std::size_t primaries = 0;  ///< How many were seen behind its name or address. 0: not known.
     /// Behind a proxy: the run_ids of the servers that scripts for various keys have reached.
@@ -159,6 +160,7 @@ struct RedisFacts {
     std::optional<bool> saves_data() const;
     /// Why this is not a plain server, but a Sentinel or a member of a cluster. Empty if it is.
     std::string wrong_mode(bool tls) const;
+    protocol::ServerData data() const;
     bool too_old() const;
     bool behind_proxy() const;
     bool is_replica() const;

@@ -6,7 +6,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/nodes/redis/cluster/slot_ranges.h"
-#include "lib/nodes/redis/connecting/kept_mark.h"
+#include "lib/nodes/redis/connecting/mark_commands.h"
 #include "lib/nodes/redis/database_pin.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/nodes/redis/redis_scripts.h"
@@ -87,10 +87,10 @@ Result<void> MarkedPrimary::read() {
     return {};
 }
 
-Result<std::string> MarkedPrimary::swap(const std::string& stored,
-                                        const std::string& wanted) const {
+Result<std::string> MarkedPrimary::swap(const std::string& stored, const std::string& wanted,
+                                        const std::string& memo) const {
     std::string command =
-        nodes::mark_swap_command(nodes::server_mark_key(prefix_, id_, tag_), stored, wanted);
+        nodes::mark_swap_command(nodes::server_mark_key(prefix_, id_, tag_), stored, wanted, memo);
     // A proxy may forget SELECT (rule G9).
     if (std::string room; facts_.scripts_select.value_or(false))
         command = std::string(nodes::pin_database(command, uri_->database, room));
@@ -115,10 +115,13 @@ Result<std::string> MarkedPrimary::swap(const std::string& stored,
     return text;
 }
 
-Result<bool> MarkedPrimary::replace_mark(const protocol::ServerMark& mark) const {
-    const auto stored = swap(facts_.mark.value_or(""), mark.text());
+Result<bool> MarkedPrimary::end_quarantine(const protocol::ServerMark& ended, Nanos span) const {
+    const auto stored = swap(facts_.mark.value_or(""), ended.text());
     if (!stored) return stored.error();
-    return *stored == mark.text();
+    if (*stored != ended.text()) return false;
+    // Only now, because a memo cannot be taken back. Without it, only a missing mark costs time.
+    (void)swap("", "", nodes::memo_text(protocol::Memo::over, ended.server, span));
+    return true;
 }
 
 /// Each member's mark has a key of its own, so a promoted replica keeps those of its predecessors.

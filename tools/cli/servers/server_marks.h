@@ -26,8 +26,9 @@ class MarkedPrimary {
     /// Only INFO, the mark and the clock are set.
     const nodes::RedisFacts& facts() const noexcept { return facts_; }
 
-    /// Returns false if the server no longer has the mark of facts(). Errors: no_quorum.
-    Result<bool> replace_mark(const protocol::ServerMark& mark) const;
+    /// Returns false if the server no longer has the mark of facts(). `span`: the length of a
+    /// quarantine after a restart. Errors: no_quorum.
+    Result<bool> end_quarantine(const protocol::ServerMark& ended, Nanos span) const;
     /// In a cluster: the mark of the member that had its slots before, if that can be found.
     std::optional<protocol::ServerMark> read_former_mark() const;
     /// Its replicas, and the other endpoints of a list.
@@ -39,7 +40,8 @@ class MarkedPrimary {
     MarkedPrimary(const nodes::NodeUri& uri, std::string prefix, Nanos limit);
     Result<void> read();
     /// Returns the text that the mark has afterwards.
-    Result<std::string> swap(const std::string& stored, const std::string& wanted) const;
+    Result<std::string> swap(const std::string& stored, const std::string& wanted,
+                             const std::string& memo = {}) const;
 
     std::shared_ptr<nodes::NodeUri> uri_;
     std::string prefix_;

@@ -3,8 +3,7 @@
 #include <chrono>
 #include <utility>
 
-#include "lib/nodes/redis/redis_scripts.h"
-#include "lib/resp/writer.h"
+#include "lib/nodes/redis/connecting/mark_commands.h"
 
 namespace quorumlock::nodes {
 
@@ -15,11 +14,6 @@ constexpr Nanos kMarkStaysFresh = std::chrono::seconds(10);
 constexpr int kMaxPromptExchanges = 4;
 
 }  // namespace
-
-std::string mark_swap_command(std::string_view key, std::string_view stored,
-                              std::string_view wanted) {
-    return resp::command({"EVAL", kServerMarkScript, "1", key, stored, wanted});
-}
 
 std::optional<ServerLoss> loss_in(const protocol::ServerMark& mark, Instant at) {
     if (!mark.shows_loss()) return std::nullopt;
@@ -78,12 +72,13 @@ std::string KeptMark::wanted() const {
     return stored && own_->is_stored ? stored_ : own_->mark.text();
 }
 
-std::string KeptMark::exchange(Instant now) {
+std::string KeptMark::exchange(bool is_quarantined, Nanos span, Instant now) {
     if (!own_ || key_.empty() || is_asking_ || is_forbidden_) return {};
     is_asking_ = true;
     has_new_key_ = false;
     asked_at_ = now;
-    return mark_swap_command(key_, stored_, wanted());
+    const protocol::Memo memo = protocol::memo_for(own_->mark, is_quarantined);
+    return mark_swap_command(key_, stored_, wanted(), memo_text(memo, own_->mark.server, span));
 }
 
 KeptMark::News KeptMark::on_reply(std::string_view text) {

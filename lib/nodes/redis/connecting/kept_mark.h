@@ -13,9 +13,6 @@
 
 namespace quorumlock::nodes {
 
-/// The command that replaces the text `stored` by `wanted`, and replies with what the key has then.
-std::string mark_swap_command(std::string_view key, std::string_view stored,
-                              std::string_view wanted);
 /// `at`: the mark's date by the client's clock. Null if the mark shows no loss.
 std::optional<ServerLoss> loss_in(const protocol::ServerMark& mark, Instant at);
 
@@ -43,7 +40,8 @@ class KeptMark {
     /// Returns true if FLUSHALL or an eviction may have removed the mark since it was read.
     bool is_old(Instant now) const noexcept;
     /// The command that reads the mark, and adds what this client knows. Empty: none may be sent.
-    std::string exchange(Instant now);
+    /// `span`: see memo_text().
+    std::string exchange(bool is_quarantined, Nanos span, Instant now);
 
     struct News {
         bool has_changed = false;  ///< Another client has changed what own() says of a loss.

@@ -5,6 +5,7 @@
 
 #include "lib/base/bounds.h"
 #include "lib/base/text.h"
+#include "lib/nodes/redis/connecting/mark_commands.h"
 #include "lib/nodes/redis/database_pin.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
@@ -96,6 +97,9 @@ ServerAdmission::Next ServerAdmission::on_reply(const resp::Value& reply, Instan
         case Question::served:
             seen_.has_served = reply.type == resp::Type::string;
             return decide_mark(now);
+        case Question::digest:
+        case Question::memo:
+            return on_memo(reply, now);
         case Question::replicas:
             // An error that passes must not count as a missing permission.
             if (reply.type == resp::Type::error && is_unavailable(reply.text))
@@ -243,7 +247,13 @@ ServerAdmission::Next ServerAdmission::read_mark(Instant now) {
 
 ServerAdmission::Next ServerAdmission::swap_mark(Question question, const std::string& wanted,
                                                  Instant now) {
-    const std::string command = mark_swap_command(mark_key_, server().mark, wanted);
+    std::string memo;
+    if (question == Question::write_mark) {
+        const protocol::ServerMark& mark = decided_->mark;
+        const bool is_running = mark.quarantine_end(seen_.span) > seen_.now;
+        memo = memo_text(protocol::memo_for(mark, is_running), seen_.server, seen_.span);
+    }
+    const std::string command = mark_swap_command(mark_key_, server().mark, wanted, memo);
     if (!server().pins_database) return ask(question, command, now);
     std::string room;
     return ask(question, std::string(pin_database(command, uri_.database, room)), now);
@@ -300,6 +310,16 @@ ServerAdmission::Next ServerAdmission::go_without_mark() {
     return {Next::Action::admit};
 }
 
+ServerAdmission::Next ServerAdmission::on_memo(const resp::Value& reply, Instant now) {
+    if (reply.type == resp::Type::error && is_unavailable(reply.text))
+        return {.action = Next::Action::fail, .cause = cause_of(reply.text)};
+    const bool is_text = reply.type == resp::Type::string;
+    if (is_text && question_ == Question::digest)
+        return ask(Question::memo, memo_probe_command(mark_key_, reply.text), now);
+    (needed_memo_ == protocol::Memo::lost ? seen_.has_lost : seen_.is_over) = is_text;
+    return decide_mark(now);
+}
+
 ServerAdmission::Next ServerAdmission::decide_mark(Instant now) {
     using Need = protocol::MarkDecision::Need;
     seen_.now = server_time(now);
@@ -314,6 +334,11 @@ ServerAdmission::Next ServerAdmission::decide_mark(Instant now) {
     if (next.need == Need::has_served)
         return ask(Question::served, resp::command({"EVALSHA", kProbationSha, "0", mark_key_}),
                    now);
+    if (next.need == Need::has_lost || next.need == Need::is_over) {
+        needed_memo_ = next.need == Need::has_lost ? protocol::Memo::lost : protocol::Memo::over;
+        const std::string memo = memo_text(needed_memo_, seen_.server, seen_.span);
+        return ask(Question::digest, memo_digest_command(mark_key_, memo), now);
+    }
     if (next.need == Need::replicas)
         return ask(Question::replicas, resp::command({"CLIENT", "LIST", "TYPE", "replica"}), now);
     decided_ = std::move(next);

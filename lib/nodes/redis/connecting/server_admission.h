@@ -98,6 +98,8 @@ class ServerAdmission {
         promotion,   ///< When it was promoted, for `strict` and for fencing tokens.
         read_mark,
         served,    ///< Whether it has finished a probation.
+        digest,    ///< The name of the memo that is needed.
+        memo,      ///< Whether it has that memo.
         replicas,  ///< For how long it has had them.
         serve,     ///< Its probation is over.
         write_mark,
@@ -115,6 +117,7 @@ class ServerAdmission {
     Next swap_mark(Question question, const std::string& wanted, Instant now);
     Next on_mark(const resp::Value& reply, Instant now);
     Next on_mark_error(std::string_view error, Instant now);
+    Next on_memo(const resp::Value& reply, Instant now);
     Next decide_mark(Instant now);
     Next follow_mark(Instant now);
     Next go_without_mark();
@@ -140,6 +143,7 @@ class ServerAdmission {
     std::string mark_key_;                ///< The key that ServerInfo::mark is from.
     protocol::Sighting seen_;
     std::optional<protocol::MarkDecision> decided_;
+    protocol::Memo needed_memo_ = protocol::Memo::none;
     int writes_ = 0;
 
     // The probation.
