@@ -99,7 +99,7 @@ struct Sighting {
     // These cost round trips, so they are empty until next_mark() needs them.
     std::optional<bool> has_served{};  ///< The process has finished a probation, for any mark.
     std::optional<bool> has_lost{};    ///< It has the memo `lost`.
-    std::optional<bool> is_over{};     ///< It has the memo `over`.
+    std::optional<bool> is_over{};     ///< It has the memo `over`, or is a new shard.
     std::optional<Replicas> replicas{};
 };
 

@@ -105,6 +105,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
     /// The server of the last handshake was promoted.
     bool was_replica() const noexcept { return connector_.server().was_replica; }
+    /// See ServerInfo::map.
+    const ClusterIds& its_map() const noexcept { return connector_.server().map; }
     /// See ServerInfo::has_known_owners.
     bool has_known_owners() const noexcept { return connector_.server().has_known_owners; }
     /// For a member that has slots again: finds out now whether it was a replica meanwhile.

@@ -83,7 +83,6 @@ def test_a_running_program_quarantines_a_cluster_only_after_a_failover(event):
                     slot = first.command("CLUSTER", "KEYSLOT", "order")
                     second.command("CLUSTER", "SETSLOT", slot, "IMPORTING", first_id)
                     second.command("CLUSTER", "SETSLOT", slot, "NODE", second_id)
-                    second.command("CLIENT", "PAUSE", 2000, "ALL")  # The new map must arrive before the handshake: see limits.md.
                 assert waiter.wait(timeout=90) == 0
             finally:
                 waiter.kill()

@@ -36,10 +36,11 @@ class ClusterIds {
                    return ids_.contains(id);
                });
     }
-    /// Returns true if each owner of slots in this reply is known as an owner.
-    bool knows_all_owners(const resp::Value& slots) const {
-        return std::ranges::includes(owners_, ClusterIds(slots).owners_);
+    /// Returns true if each owner of slots in `other` is known as an owner.
+    bool knows_all_owners(const ClusterIds& other) const {
+        return std::ranges::includes(owners_, other.owners_);
     }
+    bool is_owner(const std::string& id) const { return owners_.contains(id); }
 
   private:
     static std::size_t size_of(const resp::Value& value) noexcept {

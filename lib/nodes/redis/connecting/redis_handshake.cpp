@@ -256,7 +256,8 @@ bool RedisHandshake::take(Part part, const resp::Value& reply) {
 
 /// Rule N15
 bool RedisHandshake::take_slots(const resp::Value& reply) {
-    server_.has_known_owners = cluster_->knows_all_owners(reply);
+    server_.map = ClusterIds(reply);
+    server_.has_known_owners = cluster_->knows_all_owners(server_.map);
     if (!cluster_->is_foreign(reply)) return true;
     if (reply.type == resp::Type::error) return fail(cause_of(reply.text));
     return fail({CauseClass::unreachable, "a server outside the cluster has this address now"});

@@ -71,6 +71,7 @@ struct ServerInfo {
     std::string replication_id;  ///< Changes with a promotion or a first replica. Empty: not known.
     std::string former_replication_id;  ///< Its master_replid2: that of its former primary.
     bool in_cluster = false;            ///< See is_cluster_member().
+    ClusterIds map{};                   ///< From its own slot map.
     bool has_known_owners = false;  ///< Its slot map has no owner that the node's last map lacks.
     bool shows_promotions = false;  ///< It reports master_replid and master_replid2.
     bool has_history = false;       ///< See was_replica().

@@ -229,7 +229,7 @@ ServerAdmission::Next ServerAdmission::read_mark(Instant now) {
     if (known_.former().known() && (known.restarted || known.replaced))
         seen_.predecessor = {as_word(known_.former().run_id()), latest(known_.granting_at())};
     if (former_primary_ && former_primary_->has_slots) {
-        seen_.was_replica = seen_.in_cluster = false;  // It has succeeded no member.
+        seen_.is_over = true;  // It has succeeded no member.
     } else if (former_primary_ && server().was_replica && !known.again) {
         seen_.predecessor = {
             .seen = latest(std::max(former_primary_->granting_at, known_.granting_at()))};
