@@ -103,8 +103,8 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void expect_cluster(const ClusterIds& ids) noexcept { connector_.expect_cluster(ids); }
     void mark_server_known() noexcept { session().pacer().mark_server_known(); }
     void share_tls_with(const RedisSession& other) { session().share_tls_with(other); }
-    /// The server of the last handshake was promoted.
-    bool was_replica() const noexcept { return connector_.server().was_replica; }
+    /// The server of the last handshake was promoted, or may have restarted after a promotion.
+    bool has_history() const noexcept { return connector_.server().has_history; }
     /// See ServerInfo::map.
     const ClusterIds& its_map() const noexcept { return connector_.server().map; }
     /// See ServerInfo::has_known_owners.

@@ -22,7 +22,7 @@ class SlotMapTest : public ::testing::Test {
         return map.on_map(ranges, may_be_stale);
     }
     Predecessor of_former_replica(int member, bool has_known_owners = false) const {
-        return map.predecessor(member, {.was_replica = true, .has_known_owners = has_known_owners});
+        return map.predecessor(member, {.has_history = true, .has_known_owners = has_known_owners});
     }
     static auto is_change(int member, bool had_no_slots, bool has_new_last_slot) {
         return ::testing::FieldsAre(member, had_no_slots, has_new_last_slot);
@@ -88,7 +88,7 @@ TEST_F(SlotMapTest, a_successor_replaces_a_primary_only_if_that_was_used) {
     map.on_admitted(b);
     show({{0, kLast, c}});
     EXPECT_EQ(of_former_replica(c), Predecessor::used);
-    EXPECT_EQ(map.predecessor(c, {.was_replica = false}), Predecessor::none);
+    EXPECT_EQ(map.predecessor(c, {.has_history = false}), Predecessor::none);
 }
 
 TEST_F(SlotMapTest, a_successor_that_was_never_reached_and_a_gap_hide_no_predecessor) {

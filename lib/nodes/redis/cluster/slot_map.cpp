@@ -67,7 +67,7 @@ bool SlotMap::has_slots(int member) const noexcept {
 }
 
 SlotMap::Predecessor SlotMap::predecessor(int member, Handshake handshake) const noexcept {
-    if (!follows_promotions_ || !handshake.was_replica) return Predecessor::none;
+    if (!follows_promotions_ || !handshake.has_history) return Predecessor::none;
     // If its own map has no new owner, it has replaced nobody, and is receiving its first slot.
     if (!at(member).was_mapped() && !handshake.has_known_owners) return Predecessor::unknown;
     return at(member).contact == Contact::none ? Predecessor::none : Predecessor::used;

@@ -41,7 +41,7 @@ class SlotMap {
     };
     /// What a member's last handshake has shown.
     struct Handshake {
-        bool was_replica = false;
+        bool has_history = false;       ///< It was a replica, perhaps before a restart.
         bool has_known_owners = false;  ///< Its own map has only owners that ours has too.
     };
 
