@@ -344,7 +344,7 @@ TEST(MarkModel, G10_a_healthy_server_is_never_quarantined) {
 }
 
 TEST(MarkModel, G10_an_old_snapshot_warns_programs_that_start_later) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot}, 1717578);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot}, 1957336);
 }
 
 TEST(FullMarkModel, G10_also_after_two_restarts) {
@@ -352,7 +352,7 @@ TEST(FullMarkModel, G10_also_after_two_restarts) {
 }
 
 TEST(MarkModel, G10_a_failover_may_lose_locks) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover}, 1468145);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover}, 1579858);
 }
 
 TEST(FullMarkModel, G10_a_quarantine_outlasts_its_mark) {
@@ -375,7 +375,7 @@ TEST(FullMarkModel, G10_a_small_max_ttl_shortens_no_other_programs_quarantine) {
 TEST(MarkModel, G10_the_former_primary_needs_more_time) {
     MarkRules rules{
         .fault = Fault::lossy_failover, .former_primary_grants = true, .holders_continue = false};
-    expect_holds<MarkWorld>(rules, 2241873);
+    expect_holds<MarkWorld>(rules, 2487989);
     rules.adds_time_for_former_primary = false;
     EXPECT_EQ(finding_of(rules), "two programs hold the lock");
 }
@@ -387,7 +387,7 @@ TEST(MarkModel, G7_two_primaries_at_once_can_give_two_holders) {
 }
 
 TEST(MarkModel, G11_one_former_client_protects_an_empty_server) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::empty_restart, .has_witness = true}, 58055);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::empty_restart, .has_witness = true}, 68110);
 }
 
 TEST(MarkModel, G11_that_client_needs_the_probation) {
@@ -408,7 +408,7 @@ TEST(MarkModel, G11_an_empty_server_that_nobody_remembers_looks_new) {
 TEST(MarkModel, G7_no_lock_is_restored_after_another_holder) {
     expect_holds<MarkWorld>(
         MarkRules{.fault = Fault::empty_restart, .is_impatient = true, .allows_overlaps = true},
-        1014311);
+        1058269);
 }
 
 TEST(MarkModel, G7_that_needs_the_flag_of_the_mark) {
