@@ -81,6 +81,7 @@ void add_replication(const RedisCore& server, InfoText& info) {
         info.line("slave_read_only", 1);
     }
     info.line("connected_slaves", server.state.replicas);
+    if (server.state.no_replicas) info.line("min_slaves_good_slaves", std::int64_t{0});
     info.line("master_failover_state", "no-failover");
     info.line("master_replid", server.identity.replication_id);
     info.line("master_replid2", server.identity.earlier_replication_id);

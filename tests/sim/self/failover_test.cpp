@@ -154,7 +154,7 @@ class Failover {
         }
         while (clock_.passed < stops) pass(kStep);
         servers_[0]->state.no_replicas = true;
-        pass(30s);  // The quarantine counts from the old primary's last grant.
+        pass(22s);
         for (std::size_t i = old; i < clients_.size(); ++i) {
             outcome_.grants_after += clients_[i]->grants;
         }
