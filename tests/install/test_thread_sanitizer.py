@@ -20,7 +20,7 @@ def test_only_a_real_race_is_reported(servers, directory):
               ROOT / "tests/install/between_threads.cpp", "-o", directory / "program.o")
     # With a host name, the resolver's threads take part.
     environment = {**os.environ, "QUORUMLOCK_NODES": servers.nodes.replace("127.0.0.1", "localhost", 1)}
-    # The sanitizer of gcc 12 cannot start with the random addresses of newer kernels.
+    # The sanitizer may not start if the kernel randomizes many address bits.
     program = ["setarch", "-R", directory / "program"]
     for library in shared, archive:
         output_of(compiler, "-fsanitize=thread", directory / "program.o", library, *libraries, "-o", program[-1])
