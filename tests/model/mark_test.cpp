@@ -348,7 +348,7 @@ TEST(MarkModel, G10_an_old_snapshot_warns_programs_that_start_later) {
 }
 
 TEST(FullMarkModel, G10_also_after_two_restarts) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .faults = 2}, 14343711);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .faults = 2}, 18765390);
 }
 
 TEST(MarkModel, G10_a_failover_may_lose_locks) {
@@ -356,8 +356,9 @@ TEST(MarkModel, G10_a_failover_may_lose_locks) {
 }
 
 TEST(FullMarkModel, G10_a_quarantine_outlasts_its_mark) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .loses_marks = true}, 1);
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover, .loses_marks = true}, 2);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .loses_marks = true}, 10770211);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover, .loses_marks = true},
+                            5443270);
 }
 
 TEST(MarkModel, G10_that_needs_the_memos) {
@@ -367,7 +368,7 @@ TEST(MarkModel, G10_that_needs_the_memos) {
 
 TEST(FullMarkModel, G10_a_small_max_ttl_shortens_no_other_programs_quarantine) {
     MarkRules rules{.fault = Fault::old_snapshot, .has_onlooker = true};
-    expect_holds<MarkWorld>(rules, 3);
+    expect_holds<MarkWorld>(rules, 6034954);
     rules.keeps_old_losses = false;
     EXPECT_EQ(finding_of(rules), "two programs hold the lock");
 }
