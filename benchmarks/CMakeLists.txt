@@ -8,6 +8,7 @@ quorumlock_program(quorumlock_fleet SOURCES fleet/clients.cpp)
 quorumlock_program(quorumlock_steps SOURCES steps.cpp)
 quorumlock_program(quorumlock_sets SOURCES contention/sets.cpp)
 quorumlock_program(quorumlock_alloc_count SOURCES alloc_count.cpp alloc_count_malloc.cpp LIBRARIES ${wire_libraries})
+target_compile_options(quorumlock_alloc_count PRIVATE ${quorumlock_unoptimised})  # It measures no time.
 
 quorumlock_program(quorumlock_quorum SOURCES quorum/quorum.cpp LIBRARIES benchmark::benchmark)
 if(PKG_CONFIG_FOUND)
@@ -21,3 +22,11 @@ endif()
 file(GLOB micro_sources CONFIGURE_DEPENDS micro_*.cpp)
 quorumlock_program(quorumlock_micro SOURCES ${micro_sources}
                    LIBRARIES benchmark::benchmark benchmark::benchmark_main ${wire_libraries})
+quorumlock_unity(quorumlock_micro 0)
+
+if(QUORUMLOCK_UNITY)
+    quorumlock_precompiled(quorumlock_benchmark_headers <iostream> <thread> <quorumlock/lock_service.h>)
+    foreach(name IN ITEMS caller contender fleet sets steps)
+        quorumlock_reuse(quorumlock_${name} quorumlock_benchmark_headers)
+    endforeach()
+endif()

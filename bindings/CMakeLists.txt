@@ -99,12 +99,10 @@ endif()
 include(java/jni.cmake)
 
 if(TARGET quorumlock_cli_parts)
-    add_executable(quorumlock_cli_alone ${PROJECT_SOURCE_DIR}/tools/cli/main.cpp
-                   $<TARGET_OBJECTS:quorumlock_cli_parts>)
+    add_executable(quorumlock_cli_alone $<TARGET_OBJECTS:quorumlock_cli_main> $<TARGET_OBJECTS:quorumlock_cli_parts>)
     quorumlock_target_options(quorumlock_cli_alone)
     quorumlock_contain(quorumlock_cli_alone quorumlock_cli_parts)
-    # Without unity builds, clang-tidy would find main.cpp twice.
-    set_target_properties(quorumlock_cli_alone PROPERTIES OUTPUT_NAME quorumlock EXPORT_COMPILE_COMMANDS OFF)
+    set_target_properties(quorumlock_cli_alone PROPERTIES OUTPUT_NAME quorumlock)
 elseif(APPLE OR WIN32)
     enable_language(C)
     add_executable(quorumlock_cli_alone package/no_command.c)

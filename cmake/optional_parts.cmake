@@ -21,8 +21,6 @@ function(quorumlock_decide part)
     endif()
 endfunction()
 
-# Compile options depend on this one, so that installing GoogleTest later does not rebuild the command.
-set(quorumlock_wants_tests ${QUORUMLOCK_TESTS})
 if(QUORUMLOCK_TESTS)
     find_package(GTest QUIET)
     quorumlock_first_target(gmock GTest::gmock)

@@ -17,10 +17,20 @@ list(APPEND cli_sources ${CMAKE_CURRENT_BINARY_DIR}/report_files.cpp)
 
 # All but main() is a library, so that unit tests can call it.
 set(cli_main ${CMAKE_CURRENT_SOURCE_DIR}/cli/main.cpp)
-list(REMOVE_ITEM cli_sources ${cli_main})
+# This file comes last in its unit, because variables of other files would shadow one of its names.
+set(cli_bench ${CMAKE_CURRENT_SOURCE_DIR}/cli/bench/bench.cpp)
+list(REMOVE_ITEM cli_sources ${cli_main} ${cli_bench})
+list(APPEND cli_sources ${cli_bench})
 add_library(quorumlock_cli_parts STATIC ${cli_sources})
 quorumlock_target_options(quorumlock_cli_parts)
-quorumlock_unity_by_directory(quorumlock_cli_parts)
+quorumlock_unity_by_directory(quorumlock_cli_parts locks+cluster+common+jobs+run)
+# CLI11 is all inline code, which takes longer to compile than most directories. So its users are one unit.
+foreach(source IN LISTS cli_sources)
+    file(STRINGS ${source} uses REGEX "CLI::" LIMIT_COUNT 1)
+    if(uses)
+        set_source_files_properties(${source} PROPERTIES UNITY_GROUP options)
+    endif()
+endforeach()
 target_link_libraries(quorumlock_cli_parts PUBLIC quorumlock_internal CLI11::CLI11 nlohmann_json::nlohmann_json)
 if(QUORUMLOCK_SANITIZE)  # There it only has to work.
     target_compile_options(quorumlock_cli_parts PRIVATE -O0)
@@ -28,13 +38,15 @@ elseif(QUORUMLOCK_UNITY)
     # Most of this code parses options and writes JSON. Only the speed of `bench` shows.
     target_compile_options(quorumlock_cli_parts PRIVATE "${quorumlock_lightly_optimised}")
     set_source_files_properties(${CMAKE_CURRENT_BINARY_DIR}/CMakeFiles/quorumlock_cli_parts.dir/Unity/unity_bench_cxx.cxx
-                                PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O2> SKIP_PRECOMPILE_HEADERS ON)
-endif()
-if(quorumlock_wants_tests AND QUORUMLOCK_UNITY)
-    target_precompile_headers(quorumlock_cli_parts PRIVATE <CLI/CLI.hpp> <nlohmann/json.hpp> <chrono> <future> <variant>)
+                                PROPERTIES COMPILE_OPTIONS $<$<CONFIG:RelWithDebInfo>:-O2>)
 endif()
 
-quorumlock_program(quorumlock_cli SOURCES ${cli_main} LIBRARIES quorumlock_cli_parts)
+# The command of the Python package has this object too.
+add_library(quorumlock_cli_main OBJECT ${cli_main})
+quorumlock_target_options(quorumlock_cli_main)
+target_link_libraries(quorumlock_cli_main PRIVATE quorumlock_cli_parts)
+
+quorumlock_program(quorumlock_cli SOURCES $<TARGET_OBJECTS:quorumlock_cli_main> LIBRARIES quorumlock_cli_parts)
 set_target_properties(quorumlock_cli PROPERTIES OUTPUT_NAME quorumlock)
 find_program(QUORUMLOCK_PYTHON python3)
 if(QUORUMLOCK_PYTHON AND NOT QUORUMLOCK_SANITIZE AND NOT CMAKE_CROSSCOMPILING)

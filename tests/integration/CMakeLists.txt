@@ -31,7 +31,8 @@ set(with_sidecar Dapr*:CliDapr.*:*.runs_on_a_dapr_sidecar:*.a_holder_without_a_f
 quorumlock_tests(integration TIMEOUT 180 EXCEPT ${with_sidecar} SOURCES ${sources} LIBRARIES quorumlock_fault_rows)
 quorumlock_entries(integration_tests dapr ${with_sidecar} 480)
 quorumlock_test_code(integration_tests)
-quorumlock_unity_by_directory(integration_tests)
+quorumlock_unity_by_directory(integration_tests command+bench+doctor languages+manual+monitoring
+                              locks+deployments+faults+outages+process+support+waiting restarts+dapr)
 add_dependencies(integration_tests early_exit moving_name stalled_stderr)
 target_compile_definitions(integration_tests PRIVATE QUORUMLOCK_EARLY_EXIT="$<TARGET_FILE:early_exit>"
     QUORUMLOCK_STALLED_STDERR="$<TARGET_FILE:stalled_stderr>"

@@ -4,7 +4,7 @@ if(QUORUMLOCK_SANITIZE)
 endif()
 file(GLOB of_code CONFIGURE_DEPENDS loan_*.cpp mark_*.cpp queue_*.cpp)
 quorumlock_tests(model TIMEOUT ${computing_seconds} SOURCES ${of_code})
-target_precompile_headers(model_tests PRIVATE <gmock/gmock.h> <gtest/gtest.h>)
+quorumlock_unity(model_tests 0)
 
 # No change of the library can fail these, so only tools/test --full builds and runs them.
 file(GLOB of_rules CONFIGURE_DEPENDS *.cpp)

@@ -19,14 +19,15 @@ file(GLOB world_sources CONFIGURE_DEPENDS
      world/*.cpp dapr/*.cpp plan/*.cpp record/*.cpp clients/*.cpp simulation/*.cpp checkers/*.cpp cluster/*.cpp)
 add_library(quorumlock_sim_world STATIC ${world_sources})
 quorumlock_target_options(quorumlock_sim_world)
-quorumlock_unity_by_directory(quorumlock_sim_world)
+quorumlock_unity_by_directory(quorumlock_sim_world checkers+plan+record cluster+clients+dapr+world)
 target_link_libraries(quorumlock_sim_world
     PUBLIC quorumlock_sim_redis ${QUORUMLOCK_LIBUV_TARGET})
 
 foreach(library IN ITEMS quorumlock_sim_redis quorumlock_sim_world)
     target_compile_options(${library} PRIVATE "${quorumlock_lightly_optimised}")
 endforeach()
-target_precompile_headers(quorumlock_sim_world PRIVATE <algorithm> <deque> <map> <set> <quorumlock/named_locks.h>)
+target_precompile_headers(quorumlock_sim_world PRIVATE ${quorumlock_extern_format} <algorithm> <deque> <map> <set>
+                          <quorumlock/named_locks.h>)
 
 file(GLOB sources CONFIGURE_DEPENDS main/*.cpp)
 quorumlock_program(quorumlock_sim SOURCES ${sources} LIBRARIES quorumlock_sim_world CLI11::CLI11)
