@@ -38,19 +38,29 @@ MarkState event_of(const Sighting& seen) {
     return seen.was_replica ? MarkState::failover : MarkState::restart;
 }
 
+/// What the client must still ask before it can call is_in_use().
+MarkNeed need_about_use(const Sighting& seen) {
+    if (seen.is_over.value_or(false)) return MarkNeed::nothing;
+    if (!seen.has_served) return MarkNeed::has_served;
+    return *seen.has_served || seen.is_over ? MarkNeed::nothing : MarkNeed::is_over;
+}
+
+bool is_in_use(const Sighting& seen) {
+    return seen.is_over.value_or(false) || seen.has_served.value_or(false);
+}
+
 /// Nothing shows a recent loss. But an address may only just have moved to this server, so its
 /// former clients get the time to say so, once for each process.
 MarkDecision as_new(const Sighting& seen) {
-    if (!seen.has_served) return {MarkNeed::has_served};
-    if (!*seen.has_served) return {.mark = {seen.server, MarkState::probation, as_date(seen.now)}};
+    if (const MarkNeed need = need_about_use(seen); need != MarkNeed::nothing) return {need};
+    if (!is_in_use(seen)) return {.mark = {seen.server, MarkState::probation, as_date(seen.now)}};
     return {.mark = {seen.server, MarkState::open, as_date(seen.started), /*granted=*/true}};
 }
 
 /// The quarantine of `loss` is over for this client, but others may have longer locks.
 MarkDecision after_old_loss(ServerMark loss, const Sighting& seen) {
-    if (!seen.has_served) return {MarkNeed::has_served};
-    loss.granted = *seen.has_served;
-    if (*seen.has_served) return {.mark = std::move(loss)};
+    if (const MarkNeed need = need_about_use(seen); need != MarkNeed::nothing) return {need};
+    if (is_in_use(seen)) return {.mark = std::move(loss)};
     loss.earlier = {std::exchange(loss.state, MarkState::probation),
                     std::exchange(loss.since, as_date(seen.now))};
     return {.mark = std::move(loss)};
@@ -81,8 +91,8 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
     bool is_witness = seen.predecessor.has_value();
     // A client that was paused for long must not start a quarantine on a server that is in use.
     if (is_witness && seen.predecessor->seen + seen.span + kCutOffPrimaryGrants < seen.now) {
-        if (!seen.has_served) return {MarkNeed::has_served};
-        is_witness = !*seen.has_served;
+        if (const MarkNeed need = need_about_use(seen); need != MarkNeed::nothing) return {need};
+        is_witness = !is_in_use(seen);
     }
     // A member that restarts after its promotion has only a history from its file to show for it.
     const bool may_be_successor =
@@ -91,7 +101,8 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
     // Without a date, a history alone would quarantine each primary that was ever promoted.
     const bool shows_promotion = seen.was_replica && !seen.replicas->are_hidden;
     if (!former && !is_witness && !shows_promotion && !may_be_successor) {
-        if (!seen.was_replica && seen.started + seen.span <= seen.now) return as_new(seen);
+        // A memo has no date, so it counts only where the server's start gives one.
+        if (seen.was_replica || seen.started + seen.span <= seen.now) return as_new(seen);
         if (!seen.has_lost) return {MarkNeed::has_lost};
         if (!*seen.has_lost) return as_new(seen);
     }
@@ -196,9 +207,9 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
     if (!has_own && mark.shows_loss() && mark.quarantine_end(seen.span) <= seen.now)
         mark.granted = true;
     if (mark.state != MarkState::probation) return next;
-    next.ends_probation = seen.has_waited || seen.now >= mark.since + kProbation;
-    if (next.ends_probation) mark = without_probation(mark);
-    if (next.ends_probation || seen.goes_ahead) mark.granted = true;
+    const bool ends_probation = seen.has_waited || seen.now >= mark.since + kProbation;
+    if (ends_probation) mark = without_probation(mark);
+    if (ends_probation || seen.goes_ahead) mark.granted = true;
     return next;
 }
 
@@ -222,8 +233,7 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
 
 Memo memo_for(const ServerMark& mark, bool is_quarantined) {
     if (mark.shows_loss()) return is_quarantined && !mark.ended ? Memo::lost : Memo::over;
-    // Only a history would make a later client doubt an open server.
-    return mark.state == MarkState::open && !mark.server.history.empty() ? Memo::over : Memo::none;
+    return mark.state == MarkState::open ? Memo::over : Memo::none;
 }
 
 ServerMark ended_at(ServerMark mark, Nanos now) {

@@ -71,7 +71,7 @@ struct ServerMark {
 enum class Memo : std::uint8_t {
     none,
     lost,  ///< A client has quarantined this data.
-    over,  ///< A client has found that this data needs no more quarantine.
+    over,  ///< This data has had its probation or its quarantine.
 };
 
 /// What a client knows when it has connected to a server.
@@ -97,7 +97,7 @@ struct Sighting {
     bool has_waited = false;  ///< This client has waited for the probation of this process.
     bool goes_ahead = false;  ///< A caller cannot wait for it.
     // These cost round trips, so they are empty until next_mark() needs them.
-    std::optional<bool> has_served{};  ///< The process has finished a probation, for any mark.
+    std::optional<bool> has_served{};  ///< Its owner has exempted it from the probation.
     std::optional<bool> has_lost{};    ///< It has the memo `lost`.
     std::optional<bool> is_over{};     ///< It has the memo `over`, or is a new shard.
     std::optional<Replicas> replicas{};
@@ -116,7 +116,6 @@ struct MarkDecision {
     /// A client may go on only if the server stores the mark. Otherwise one could grant a lock
     /// while another restores it.
     bool must_be_stored = false;
-    bool ends_probation = false;
 };
 
 /// The mark that the server must have after a handshake. `stored`: the one that it has, perhaps of

@@ -175,7 +175,7 @@ class MarkWorld {
     struct State {
         std::uint8_t time = 0, process = 1, started = 0;
         std::uint8_t former_until = 0;  ///< The former primary grants locks until then.
-        bool has_served = false, has_lost = false, is_over = false, has_hidden_gap = false;
+        bool has_lost = false, is_over = false, has_hidden_gap = false;
         Data data{}, copy{}, former{};
         std::array<Program, 2> programs{};
     };
@@ -212,7 +212,7 @@ class MarkWorld {
         now_.data = rules_.fault == Fault::empty_restart ? Data{} : now_.copy;
         ++now_.process;
         now_.started = now_.time;
-        now_.has_served = now_.has_lost = now_.is_over = false;
+        now_.has_lost = now_.is_over = false;
         end_handshakes();
     }
 
@@ -237,15 +237,15 @@ class MarkWorld {
         protocol::Sighting seen = sighting({}, /*goes_ahead=*/false);
         seen.span = {};
         const auto next = protocol::next_mark(decoded(now_.data.mark), std::nullopt, seen);
-        now_.has_served |= next.ends_probation;
+        if (encoded(next.mark) != now_.data.mark) leave_memo(next.mark, seen.span);
         now_.data.mark = encoded(next.mark);
     }
 
     /// A server keeps the memo even if it does not replace the mark.
-    void leave_memo(const ServerMark& mark) {
-        if (!rules_.loses_marks || !rules_.has_memos) return;
-        const auto memo = memo_for(mark, mark.quarantine_end(kTtl * kTick) > now_.time * kTick);
-        now_.has_lost |= memo == protocol::Memo::lost;
+    void leave_memo(const ServerMark& mark, Nanos span) {
+        if (!rules_.has_memos) return;
+        const auto memo = memo_for(mark, mark.quarantine_end(span) > now_.time * kTick);
+        now_.has_lost |= rules_.loses_marks && memo == protocol::Memo::lost;
         now_.is_over |= memo == protocol::Memo::over;
     }
 
@@ -257,7 +257,7 @@ class MarkWorld {
             .span = kTtl * kTick,
             .was_replica = now_.process > 1 && rules_.fault == Fault::lossy_failover,
             .goes_ahead = goes_ahead,
-            .has_served = now_.has_served || !rules_.has_probation,
+            .has_served = !rules_.has_probation,
             .has_lost = now_.has_lost,
             .is_over = now_.is_over,
             .replicas = protocol::Sighting::Replicas{}};
@@ -271,9 +271,8 @@ class MarkWorld {
             protocol::next_mark(decoded(its.read), std::nullopt, sighting(its, goes_ahead));
         const ServerMark& mark = next.mark;
         const Mark wanted = encoded(mark);
-        if (next.ends_probation) now_.has_served = true;
         if (wanted != its.read) {
-            leave_memo(mark);
+            leave_memo(mark, kTtl * kTick);
             if (rules_.compares && now_.data.mark != its.read) {
                 its.read = now_.data.mark;
                 return;

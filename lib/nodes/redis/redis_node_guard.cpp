@@ -84,7 +84,10 @@ Verdict RedisNode::on_candidate(const Candidate& candidate) {
 // ---- what the service decides later ----
 
 void RedisNode::end_quarantine() {
-    if (quarantine_.end()) notify();
+    if (!quarantine_.end()) return;
+    // It leaves the memo now, because the program may exit after one lock.
+    if (mark().own() && mark().own()->mark.shows_loss()) exchange_mark();
+    notify();
 }
 
 void RedisNode::set_quarantine(std::string_view run_id, Instant until) {
@@ -124,8 +127,7 @@ void RedisNode::watch_mark() {
 
 void RedisNode::exchange_mark() {
     if (replies() && pipeline_.backlog() < options_.max_backlog) {
-        const std::string command =
-            mark().exchange(quarantined(), options_.quarantine, env_.event_now());
+        const std::string command = mark().exchange(quarantined(), env_.event_now());
         if (!command.empty()) sender_.exchange_mark(command);
     }
     watch_mark();

@@ -69,7 +69,7 @@ class Admitting : public ::testing::Test {
 
     Instant now{s(1000)};
     Nanos clock_shift{0};
-    bool hides_clock = false;
+    bool hides_clock = false, left_memo_over = false;
     std::string no_memo = "NOSCRIPT No matching script.";
     std::optional<FormerPrimary> former_primary;
     const NodeUri uri{};
@@ -100,8 +100,8 @@ class Admitting : public ::testing::Test {
         if (next.action == Action::wait)
             return std::format("wait {} ms", (next.until - now) / ms(1));
         if (next.command.contains(kProbationSha)) return "has it served?";
-        if (next.command.contains(kProbationScript)) return "it has served";
         if (next.command.contains("LIST")) return "has it replicas?";
+        left_memo_over = next.command.contains("-- new  over");
         const auto lines = split(next.command, '\r');
         return "write " + std::string(lines.at(lines.size() - 2).substr(1));
     }
@@ -208,7 +208,7 @@ TEST_F(Admitting, only_a_lasting_error_hides_the_replicas) {
 TEST_F(Admitting, a_member_whose_former_primary_still_has_slots_has_not_replaced_it) {
     server.was_replica = server.has_history = true;
     former_primary = {.granting_at = now - s(5), .has_slots = true};
-    EXPECT_EQ(greet(""), "has it served?");
+    EXPECT_EQ(greet(""), "write new h open 980000 granted");
     former_primary->has_slots = false;
     EXPECT_EQ(greet("new h failover 990000"), "write new h failover 995000");
 }
@@ -290,8 +290,8 @@ TEST_F(Admitting, a_probation_ends_with_another_handshake_and_is_remembered) {
     begin_probation();
     EXPECT_TRUE(admission.is_on_probation());
     now += s(2);
-    EXPECT_EQ(greet("new - probation 1000000"), "it has served");
-    EXPECT_EQ(reply("served"), "write new - open 1000000 granted");
+    EXPECT_EQ(greet("new - probation 1000000"), "write new - open 1000000 granted");
+    EXPECT_TRUE(left_memo_over);
     EXPECT_EQ(reply("new - open 1000000 granted"), "admit");
     EXPECT_FALSE(admit());
     EXPECT_FALSE(admission.is_on_probation());
@@ -305,7 +305,7 @@ TEST_F(Admitting, a_clock_that_is_set_back_does_not_prolong_the_probation) {
     begin_probation();
     clock_shift = s(-5);
     now += s(2);
-    EXPECT_EQ(greet("new - probation 1000000"), "it has served");
+    EXPECT_EQ(greet("new - probation 1000000"), "write new - open 1000000 granted");
 }
 
 TEST_F(Admitting, a_former_client_turns_the_probation_into_a_quarantine) {

@@ -24,7 +24,7 @@ class KeptMarks : public ::testing::Test {
     static std::string swap(std::string_view stored, std::string_view wanted) {
         return mark_swap_command("mark", stored, wanted, "-- a  lost");
     }
-    std::string exchange(Instant at) { return kept.exchange(/*is_quarantined=*/true, s(60), at); }
+    std::string exchange(Instant at) { return kept.exchange(/*is_quarantined=*/true, at); }
     std::string exchange() { return exchange(now); }
     KeptMark::News read(std::string_view stored) {
         EXPECT_NE(exchange(), "");
@@ -92,7 +92,8 @@ TEST_F(KeptMarks, an_end_counts_only_for_the_servers_run_id_and_history) {
 TEST_F(KeptMarks, the_mark_of_a_successor_is_left_alone) {
     admit(kOpen, kOpen);
     EXPECT_FALSE(read("b - restart 9").repeats);
-    EXPECT_EQ(exchange(), mark_swap_command("mark", "b - restart 9", "b - restart 9"));
+    EXPECT_EQ(exchange(),
+              mark_swap_command("mark", "b - restart 9", "b - restart 9", "-- a  over"));
 }
 
 TEST_F(KeptMarks, only_a_change_that_concerns_a_loss_is_news) {
@@ -125,12 +126,11 @@ TEST_F(KeptMarks, a_new_key_gets_the_mark_whatever_the_former_key_replies) {
     EXPECT_TRUE(kept.set_key("other"));
     kept.on_reply(kOpen);
     EXPECT_TRUE(kept.is_watched(/*is_quarantined=*/false, now));
-    EXPECT_EQ(exchange(), mark_swap_command("other", "", kOpen));
+    EXPECT_EQ(exchange(), mark_swap_command("other", "", kOpen, "-- a  over"));
 }
 
 TEST_F(KeptMarks, a_memo_is_one_comment_whatever_the_server_calls_itself) {
-    EXPECT_EQ(memo_text(protocol::Memo::over, {"a\nb", "h\r"}, s(60)),
-              "-- a_b h_ lost and waited 60000");
+    EXPECT_EQ(memo_text(protocol::Memo::over, {"a\nb", "h\r"}), "-- a_b h_ over");
 }
 
 TEST_F(KeptMarks, a_mark_is_old_10_s_after_it_was_read) {

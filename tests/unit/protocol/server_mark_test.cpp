@@ -242,10 +242,19 @@ TEST_F(NextMark, a_memo_keeps_the_quarantine_of_a_young_server) {
     EXPECT_EQ(after(""), "new - open 940000 granted") << "an old server is not asked";
 }
 
-TEST_F(NextMark, a_memo_keeps_the_quarantine_of_a_promoted_server_that_hides_its_replicas) {
+TEST_F(NextMark, a_memo_starts_no_quarantine_on_a_promoted_server_that_hides_its_replicas) {
     promote({.are_hidden = true});
     seen.has_lost = true;
-    EXPECT_EQ(after(""), "new h failover 1000000 lossy");
+    seen.has_served = false;
+    EXPECT_EQ(after(""), "new h probation 1000000");
+}
+
+TEST_F(NextMark, a_memo_spares_a_server_another_probation) {
+    seen.has_served = false;
+    seen.is_over.reset();
+    EXPECT_EQ(after(""), "is that over?");
+    seen.is_over = true;
+    EXPECT_EQ(after(""), "new - open 980000 granted");
 }
 
 TEST_F(NextMark, a_memo_spares_a_former_replica_another_quarantine_unless_somebody_knows_more) {
@@ -301,7 +310,6 @@ TEST_F(NextMark, a_client_with_short_locks_leaves_the_date_of_a_loss_to_those_wi
 TEST_F(NextMark, the_probation_ends_after_2_s_by_the_clock_of_the_server_or_the_client) {
     EXPECT_EQ(after("new - probation 998001"), "new - probation 998001");
     EXPECT_EQ(after("new - probation 998000"), "new - open 998000 granted");
-    EXPECT_TRUE(decide("new - probation 998000").ends_probation);
     seen.has_waited = true;
     EXPECT_EQ(after("new - probation 1005000"), "new - open 1005000 granted");
 }
@@ -309,7 +317,6 @@ TEST_F(NextMark, the_probation_ends_after_2_s_by_the_clock_of_the_server_or_the_
 TEST_F(NextMark, a_caller_that_goes_ahead_leaves_the_probation_to_the_others) {
     seen.goes_ahead = true;
     EXPECT_EQ(after("new - probation 999000"), "new - probation 999000 granted");
-    EXPECT_FALSE(decide("new - probation 999000").ends_probation);
     EXPECT_EQ(after("new - restart 999000"), "new - restart 999000");
 }
 

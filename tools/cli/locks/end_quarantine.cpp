@@ -220,7 +220,7 @@ Result<void> end_all(const EndTerms& terms, std::vector<RunningQuarantine>& ende
         const std::size_t expected = ended.size() + all->size();
         for (RunningQuarantine& each : *all) {
             const auto replaced =
-                each.primary.end_quarantine(protocol::ended_at(each.mark, each.now), terms.span);
+                each.primary.end_quarantine(protocol::ended_at(each.mark, each.now));
             if (!replaced.has_value()) return replaced.error();
             if (*replaced) ended.push_back(std::move(each));
         }

@@ -10,8 +10,6 @@
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
 #include "lib/nodes/redis/connecting/seed_question.h"
-#include "lib/protocol/quarantine.h"
-#include "lib/service/settings.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/redis_checkup.h"
 #include "tools/cli/servers/server_count.h"
@@ -232,8 +230,6 @@ nodes::CheckupOptions options_for(const Settings& settings, const DoctorQuestion
     options.scan_limit = questions.scan_limit;
     options.scan_max_ttl = limits::kMaxTtl;
     options.reads_mark = service.restart_guard != RestartGuard::off;
-    if (const auto checked = detail::check_options(service))
-        options.quarantine = protocol::quarantine_span(service.max_ttl, checked->drift_ppm);
     return options;
 }
 

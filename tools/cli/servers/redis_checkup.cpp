@@ -235,8 +235,7 @@ void RedisCheckup::ask_mark() {
 void RedisCheckup::ask_digests() {
     const std::string key = server_mark_key(options_.prefix, options_.node_id, options_.tag);
     for (const protocol::Memo memo : {protocol::Memo::lost, protocol::Memo::over}) {
-        questions_.ask_encoded(
-            memo_digest_command(key, memo_text(memo, facts_.data(), options_.quarantine)));
+        questions_.ask_encoded(memo_digest_command(key, memo_text(memo, facts_.data())));
         open_.push_back({Part::digest});
     }
     questions_.send();
@@ -577,7 +576,8 @@ void RedisCheckup::on_batch_answered() {
         ask_scan();
         return;
     }
-    if (facts_.mark == "" && !facts_.is_replica() && digests_.empty()) return ask_digests();
+    if (facts_.mark && !facts_.own_mark() && !facts_.is_replica() && digests_.empty())
+        return ask_digests();
     if (!std::exchange(subscribed_, true)) {
         ask_last();
         return;

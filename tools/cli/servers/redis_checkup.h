@@ -33,7 +33,6 @@ struct CheckupOptions {
     Nanos scan_max_ttl = Nanos::max();  ///< Keys that live longer count as odd too.
     std::string prefix;                 ///< In front of `resource`, `scan_pattern` and all keys.
     bool reads_mark = false;  ///< Also asks all that a client needs to judge the server's mark.
-    Nanos quarantine{0};      ///< Its length after a restart.
     std::string node_id;      ///< In a cluster.
 };
 

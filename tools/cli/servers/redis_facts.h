@@ -140,7 +140,7 @@ struct RedisFacts {
     std::optional<Nanos> wall;        ///< Its clock at `asked`, since 1970.
     Nanos oldest_replica{0};          ///< The age of that connection.
     bool has_served_probation = false;
-    bool has_memo_lost = false, has_memo_over = false;  ///< Only asked if it has no mark.
+    bool has_memo_lost = false, has_memo_over = false;  ///< Only without a mark of its own.
     bool never_replicated = false;  ///< Its statistics show that it was never a replica.
     std::size_t primaries = 0;  ///< How many were seen behind its name or address. 0: not known.
     /// Behind a proxy: the run_ids of the servers that scripts for various keys have reached.

@@ -115,12 +115,12 @@ Result<std::string> MarkedPrimary::swap(const std::string& stored, const std::st
     return text;
 }
 
-Result<bool> MarkedPrimary::end_quarantine(const protocol::ServerMark& ended, Nanos span) const {
+Result<bool> MarkedPrimary::end_quarantine(const protocol::ServerMark& ended) const {
     const auto stored = swap(facts_.mark.value_or(""), ended.text());
     if (!stored) return stored.error();
     if (*stored != ended.text()) return false;
     // Only now, because a memo cannot be taken back. Without it, only a missing mark costs time.
-    (void)swap("", "", nodes::memo_text(protocol::Memo::over, ended.server, span));
+    (void)swap("", "", nodes::memo_text(protocol::Memo::over, ended.server));
     return true;
 }
 

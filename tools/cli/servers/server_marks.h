@@ -26,9 +26,8 @@ class MarkedPrimary {
     /// Only INFO, the mark and the clock are set.
     const nodes::RedisFacts& facts() const noexcept { return facts_; }
 
-    /// Returns false if the server no longer has the mark of facts(). `span`: the length of a
-    /// quarantine after a restart. Errors: no_quorum.
-    Result<bool> end_quarantine(const protocol::ServerMark& ended, Nanos span) const;
+    /// Returns false if the server no longer has the mark of facts(). Errors: no_quorum.
+    Result<bool> end_quarantine(const protocol::ServerMark& ended) const;
     /// In a cluster: the mark of the member that had its slots before, if that can be found.
     std::optional<protocol::ServerMark> read_former_mark() const;
     /// Its replicas, and the other endpoints of a list.

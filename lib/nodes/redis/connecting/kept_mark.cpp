@@ -72,13 +72,13 @@ std::string KeptMark::wanted() const {
     return stored && own_->is_stored ? stored_ : own_->mark.text();
 }
 
-std::string KeptMark::exchange(bool is_quarantined, Nanos span, Instant now) {
+std::string KeptMark::exchange(bool is_quarantined, Instant now) {
     if (!own_ || key_.empty() || is_asking_ || is_forbidden_) return {};
     is_asking_ = true;
     has_new_key_ = false;
     asked_at_ = now;
     const protocol::Memo memo = protocol::memo_for(own_->mark, is_quarantined);
-    return mark_swap_command(key_, stored_, wanted(), memo_text(memo, own_->mark.server, span));
+    return mark_swap_command(key_, stored_, wanted(), memo_text(memo, own_->mark.server));
 }
 
 KeptMark::News KeptMark::on_reply(std::string_view text) {

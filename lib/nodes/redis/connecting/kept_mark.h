@@ -40,8 +40,7 @@ class KeptMark {
     /// Returns true if FLUSHALL or an eviction may have removed the mark since it was read.
     bool is_old(Instant now) const noexcept;
     /// The command that reads the mark, and adds what this client knows. Empty: none may be sent.
-    /// `span`: see memo_text().
-    std::string exchange(bool is_quarantined, Nanos span, Instant now);
+    std::string exchange(bool is_quarantined, Instant now);
 
     struct News {
         bool has_changed = false;  ///< Another client has changed what own() says of a loss.

@@ -106,8 +106,6 @@ ServerAdmission::Next ServerAdmission::on_reply(const resp::Value& reply, Instan
                 return {.action = Next::Action::fail, .cause = cause_of(reply.text)};
             seen_.replicas = replicas_in(reply);
             return decide_mark(now);
-        case Question::serve:  // After an error, the next probation only lasts its time again.
-            return swap_mark(Question::write_mark, decided_->mark.text(), now);
         case Question::read_mark:
         case Question::write_mark:
             break;
@@ -251,7 +249,7 @@ ServerAdmission::Next ServerAdmission::swap_mark(Question question, const std::s
     if (question == Question::write_mark) {
         const protocol::ServerMark& mark = decided_->mark;
         const bool is_running = mark.quarantine_end(seen_.span) > seen_.now;
-        memo = memo_text(protocol::memo_for(mark, is_running), seen_.server, seen_.span);
+        memo = memo_text(protocol::memo_for(mark, is_running), seen_.server);
     }
     const std::string command = mark_swap_command(mark_key_, server().mark, wanted, memo);
     if (!server().pins_database) return ask(question, command, now);
@@ -336,8 +334,9 @@ ServerAdmission::Next ServerAdmission::decide_mark(Instant now) {
                    now);
     if (next.need == Need::has_lost || next.need == Need::is_over) {
         needed_memo_ = next.need == Need::has_lost ? protocol::Memo::lost : protocol::Memo::over;
-        const std::string memo = memo_text(needed_memo_, seen_.server, seen_.span);
-        return ask(Question::digest, memo_digest_command(mark_key_, memo), now);
+        const std::string memo = memo_text(needed_memo_, seen_.server);
+        const auto pinned = server().pins_database ? std::optional(uri_.database) : std::nullopt;
+        return ask(Question::digest, memo_digest_command(mark_key_, memo, pinned), now);
     }
     if (next.need == Need::replicas)
         return ask(Question::replicas, resp::command({"CLIENT", "LIST", "TYPE", "replica"}), now);
@@ -347,8 +346,6 @@ ServerAdmission::Next ServerAdmission::decide_mark(Instant now) {
         return {.action = Next::Action::fail,
                 .cause = {CauseClass::busy, "other clients keep changing the key " + mark_key_}};
     }
-    if (decided_->ends_probation)
-        return ask(Question::serve, resp::command({"EVAL", kProbationScript, "0", mark_key_}), now);
     return swap_mark(Question::write_mark, decided_->mark.text(), now);
 }
 

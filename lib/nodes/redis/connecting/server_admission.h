@@ -97,11 +97,10 @@ class ServerAdmission {
         statistics,  ///< Whether the server was promoted.
         promotion,   ///< When it was promoted, for `strict` and for fencing tokens.
         read_mark,
-        served,    ///< Whether it has finished a probation.
+        served,    ///< Whether it is exempt from the probation.
         digest,    ///< The name of the memo that is needed.
         memo,      ///< Whether it has that memo.
         replicas,  ///< For how long it has had them.
-        serve,     ///< Its probation is over.
         write_mark,
     };
 
