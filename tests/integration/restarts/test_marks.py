@@ -30,15 +30,15 @@ class Programs(contextlib.ExitStack):
         ended = self.run(name, wait)
         assert ended.returncode == 0, ended.stderr
 
-    def start(self, name):
+    def start(self, name, *options):
         """It prints a line once it has the lock, and holds that until its input ends."""
-        process = self.enter_context(subprocess.Popen([*self.command, "run", name, "--wait", "5m", "--", "sh", "-c", "echo; cat"],
+        process = self.enter_context(subprocess.Popen([*self.command, "run", name, "--wait", "5m", *options, "--", "sh", "-c", "echo; cat"],
                                                       stdin=subprocess.PIPE, stdout=subprocess.PIPE))
         self.callback(process.kill)
         return process
 
-    def hold(self, name):
-        holder = self.start(name)
+    def hold(self, name, *options):
+        holder = self.start(name, *options)
         assert holder.stdout.readline()
         return holder
 
@@ -106,18 +106,33 @@ def states_of_marks(cluster):
             for place in cluster.primaries() for key in cluster.cli(place, "KEYS", f"{MARK}*").split()}
 
 
+def add_shard(cluster):
+    new = (HOST, free_port(with_bus=True))
+    cluster.start_member(new)
+    cluster.must(new, "SCRIPT", "FLUSH")  # So it has a probation.
+    cluster.must(new, "CLUSTER", "MEET", *map(str, cluster.owner()))
+    until(lambda: all(cluster.cli(place, "CLUSTER", "NODES").count("master") == 4 for place in cluster.processes)
+          and "cluster_state:ok" in cluster.cli(new, "CLUSTER", "INFO"))
+    return new
+
+
+def test_a_holder_does_not_wait_for_the_probation_of_a_new_shard(cluster):
+    old, new = cluster.owner(), add_shard(cluster)
+    with Programs(cluster.uri) as programs:
+        holder = programs.hold(NAME, "--ttl", "15s")
+        move(cluster, cluster.slot(), old, new)
+        until(lambda: any("granted" in cluster.cli(new, "GET", key) for key in cluster.cli(new, "KEYS", f"{MARK}*").split()))
+        assert states_of_marks(cluster) == {"open", "probation"}
+        assert finish(holder) == 0
+
+
 def test_a_resharding_and_a_new_shard_start_no_quarantine(cluster):
     with Programs(cluster.uri) as programs:
         holder = programs.hold(NAME)
         cluster.reshard()
         programs.succeed(f"{NAME}a", "30s")
 
-        old, new = cluster.owner(), (HOST, free_port(with_bus=True))
-        cluster.start_member(new)
-        cluster.must(new, "SCRIPT", "FLUSH")  # So it has a probation.
-        cluster.must(new, "CLUSTER", "MEET", *map(str, old))
-        until(lambda: all(cluster.cli(place, "CLUSTER", "NODES").count("master") == 4 for place in cluster.processes)
-              and "cluster_state:ok" in cluster.cli(new, "CLUSTER", "INFO"))
+        old, new = cluster.owner(), add_shard(cluster)
         for slot in dict.fromkeys([highest_slot(cluster, old), cluster.slot()]):  # The first has the mark of the old shard.
             move(cluster, slot, old, new)
         programs.succeed(f"{NAME}b", "30s")
