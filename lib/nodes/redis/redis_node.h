@@ -138,8 +138,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void keep_mark_at(std::string key);
     /// The mark says what all clients know about the server that is being admitted.
     bool has_mark() const noexcept { return connector_.admission().has_mark(); }
-    /// When this node last saw the primary with that master_replid grant locks, if it has.
-    std::optional<Instant> saw_granting(std::string_view replication_id) const noexcept;
+    /// When this node last saw a primary grant locks, if it has. It must have that master_replid,
+    /// if one is given.
+    std::optional<Instant> saw_granting(
+        std::optional<std::string_view> replication_id = {}) const noexcept;
     /// A promoted member has another address than its primary, so only the cluster can say this.
     /// `find` takes a master_replid.
     void ask_for_predecessor(std::function<std::optional<FormerPrimary>(std::string_view)> find) {

@@ -17,9 +17,12 @@ std::optional<FormerPrimary> RedisNode::former_primary() const {
     return find_predecessor_(connector_.server().former_replication_id);
 }
 
-std::optional<Instant> RedisNode::saw_granting(std::string_view replication_id) const noexcept {
+std::optional<Instant> RedisNode::saw_granting(
+    std::optional<std::string_view> replication_id) const noexcept {
     const KnownServer& known = connector_.known_server();
-    if (known.former().replication_id() != replication_id) return std::nullopt;
+    if (replication_id ? known.former().replication_id() != *replication_id
+                       : !known.former().known())
+        return std::nullopt;
     return known.granting_at();
 }
 

@@ -1,6 +1,7 @@
 """What the mark of a server tells programs that have not seen its restart or failover. Rule G10."""
 
 import contextlib
+import functools
 import signal
 import subprocess
 
@@ -124,6 +125,33 @@ def test_a_holder_does_not_wait_for_the_probation_of_a_new_shard(cluster):
         until(lambda: any("granted" in cluster.cli(new, "GET", key) for key in cluster.cli(new, "KEYS", f"{MARK}*").split()))
         assert states_of_marks(cluster) == {"open", "probation"}
         assert finish(holder) == 0
+
+
+def test_a_program_that_sleeps_through_two_failovers_quarantines_the_last_primary():
+    options = ("--cluster-enabled", "yes", "--cluster-config-file", "nodes.conf", *QUICK_SYNC)
+    with Server(*options) as first, Server(*options) as second, Server(*options) as third:
+        first.command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)
+        for replica in second, third:
+            replica.command("ACL", "SETUSER", "default", "-client|list")  # So its history alone starts no quarantine.
+            replica.command("CLUSTER", "MEET", first.host, first.port)
+        until(lambda: all(each.command("CLUSTER", "NODES").count("master") == 3 for each in (first, second, third)))
+
+        def follows(replica, primary):
+            info = replica.command("INFO", "replication")
+            return f"master_port:{primary.port}" in info and "master_link_status:up" in info
+
+        for replica in second, third:
+            replica.command("CLUSTER", "REPLICATE", first.command("CLUSTER", "MYID"))
+        until(lambda: follows(second, first) and follows(third, first) and "cluster_state:ok" in first.command("CLUSTER", "INFO"))
+        with Programs(f"redis+cluster://{first.host}:{first.port}") as programs:
+            holder = programs.hold(NAME)
+            holder.send_signal(signal.SIGSTOP)
+            for primary, replica in (second, third), (third, second):
+                primary.command("CLUSTER", "FAILOVER", "TAKEOVER")
+                until(functools.partial(follows, replica, primary))
+            holder.send_signal(signal.SIGCONT)
+            key = f"{MARK}:{third.command('CLUSTER', 'MYID')}*"
+            assert " failover " in third.command("GET", until(lambda: third.command("KEYS", key))[0])
 
 
 def test_a_resharding_and_a_new_shard_start_no_quarantine(cluster):
