@@ -102,6 +102,7 @@ std::optional<protocol::ServerMark> RedisFacts::expected_mark(Nanos span) const 
         .started = *wall - clamped<std::chrono::seconds>(*up),
         .span = span,
         .was_replica = has_history() && !has_only_restarted,
+        .in_cluster = is_cluster_member(info),
         .has_served = has_served_probation,
         .has_lost = has_memo_lost,
         .is_over = has_memo_over,
