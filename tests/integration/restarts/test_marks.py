@@ -2,6 +2,7 @@
 
 import contextlib
 import functools
+import re
 import signal
 import subprocess
 
@@ -121,7 +122,18 @@ def test_a_holder_does_not_wait_for_the_probation_of_a_new_shard(cluster):
     old, new = cluster.owner(), add_shard(cluster)
     with Programs(cluster.uri) as programs:
         holder = programs.hold(NAME, "--ttl", "15s")
+        holder.send_signal(signal.SIGSTOP)
         move(cluster, cluster.slot(), old, new)
+
+        def maps_served():
+            return [re.findall(r"slots:calls=\d+", cluster.cli(place, "INFO", "commandstats")) for place in cluster.servers]
+
+        # A handshake that comes before the map finds no key for the mark, and so no probation.
+        before = maps_served()
+        cluster.processes[new].send_signal(signal.SIGSTOP)
+        holder.send_signal(signal.SIGCONT)
+        until(lambda: maps_served() != before)
+        cluster.processes[new].send_signal(signal.SIGCONT)
         until(lambda: any("granted" in cluster.cli(new, "GET", key) for key in cluster.cli(new, "KEYS", f"{MARK}*").split()))
         assert states_of_marks(cluster) == {"open", "probation"}
         assert finish(holder) == 0
