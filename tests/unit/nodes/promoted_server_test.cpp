@@ -105,7 +105,9 @@ TEST_F(DistantPromotedServer, needs_one_handshake_and_its_clock_and_age_are_exac
         open();
         pass_round_trip();
         const Instant started = env.now() - s(1000);
-        for (const char* const question : {"its statistics", "its mark, or else its date"}) {
+        std::vector<const char*> questions{"its statistics", "its mark, or else its date"};
+        if (mode == RestartGuard::automatic) questions.push_back("its memo");
+        for (const char* const question : questions) {
             EXPECT_EQ(cause_kind(), CauseClass::busy) << question;
             pass_round_trip();
         }
@@ -122,6 +124,7 @@ TEST_F(DistantPromotedServer, repeats_the_handshake_after_a_stall) {
     env.advance(ms(1100));
     EXPECT_EQ(cause_kind(), CauseClass::unreachable);
     pass_round_trip();
+    pass_round_trip();  // It is asked for a memo.
     EXPECT_FALSE(node->ready());
     pass_round_trip();
     EXPECT_TRUE(node->ready());

@@ -169,7 +169,7 @@ TEST_F(NextMark, a_former_client_corrects_a_server_that_was_taken_for_new) {
 
 TEST_F(NextMark, a_late_client_restarts_no_quarantine) {
     knew_predecessor_until(900s);
-    EXPECT_EQ(after("new - restart 910000"), "new - restart 910000");
+    EXPECT_EQ(after("new - restart 910000"), "new - restart 910000 granted");
 }
 
 TEST_F(NextMark, a_predecessor_that_has_granted_locks_later_moves_the_date) {
