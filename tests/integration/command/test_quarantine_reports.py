@@ -3,6 +3,7 @@
 import json
 import re
 import signal
+import subprocess
 import urllib.request
 
 import pytest
@@ -79,6 +80,18 @@ def test_nodes_shows_a_probation_beside_a_majority():
         until(lambda: "is new or has lost its data" in cause())
         new.command("SCRIPT", "LOAD", PROBATION_SCRIPT)
         until(lambda: call(f"{new.uri},{others.nodes}", "nodes").returncode == 0)
+
+
+@pytest.mark.parametrize("options", [(), ("--wait-ready", "--timeout", "0")])
+def test_nodes_names_paused_writes_on_a_server_without_a_mark(server, options):
+    server.command("CLIENT", "PAUSE", 600_000, "WRITE")
+
+    def report():
+        ended = subprocess.run([COMMAND, "nodes", "--nodes", server.uri, *options], capture_output=True, text=True, check=False, timeout=60)
+        assert ended.returncode == 69
+        return ended.stdout + ended.stderr
+
+    until(lambda: "CLIENT UNPAUSE" in report(), 30)
 
 
 def test_wait_ready_outlasts_an_ended_quarantine_and_leaves_it_ended(server):

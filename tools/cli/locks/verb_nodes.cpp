@@ -110,6 +110,11 @@ void allow_no_recent_start(ServiceOptions& options) {
     options.fence_retention = Nanos{0};
 }
 
+/// It has no vote, although it has answered. It may be on probation, or unable to store its mark.
+bool has_only_answered(const NodeInfo& node) {
+    return !is_connected(node) && !node.version.empty();
+}
+
 /// Scripts alert on `cause`, so a harmless error is only a notice.
 void report_odd_errors(const WriteCheck& check, NodeInfo& node, std::vector<std::string>& notices) {
     for (const bool harmless : {false, true}) {
@@ -134,8 +139,16 @@ class RestartWait {
           repair_(settings_.service.max_ttl + seconds(8)) {}
 
     std::vector<NodeReport> not_yet(const std::vector<NodeInfo>& nodes) {
+        // A server without memory, disk space or replicas is ready, but has no new lock.
+        std::vector<bool> answered;
+        for (const NodeInfo& info : nodes)
+            answered.push_back(is_connected(info) || has_only_answered(info));
+        checks_ =
+            WriteChecks(settings_, {.fence = fence_, .time_in_scripts = true}, answered).wait();
+        ++connections_;
         std::vector<NodeReport> young, broken;
-        for (const NodeInfo& info : nodes) {
+        for (std::size_t i = 0; i < nodes.size(); ++i) {
+            const NodeInfo& info = nodes[i];
             if (info.ready) continue;
             const auto left = std::chrono::ceil<seconds>(info.quarantined);
             if (left > seconds(0)) {
@@ -145,14 +158,10 @@ class RestartWait {
             } else {
                 const CauseClass kind = info.parts ? info.parts->kind : CauseClass::unreachable;
                 broken.push_back({info.node, NodeVote::failed, info.cause, kind, info.parts});
+                if (checks_[i].writes_stall) add_remark(broken.back().cause, checks_[i].fault);
+                checks_[i] = {};  // The other servers are not compared with this one.
             }
         }
-        // A server without memory, disk space or replicas is ready, but has no new lock.
-        std::vector<bool> connected;
-        for (const NodeInfo& info : nodes) connected.push_back(is_connected(info));
-        checks_ =
-            WriteChecks(settings_, {.fence = fence_, .time_in_scripts = true}, connected).wait();
-        ++connections_;
         for (NodeReport& node : unfit_nodes(nodes, checks_, fence_))
             broken.push_back(std::move(node));
         const auto now = steady_clock::now();
@@ -245,13 +254,10 @@ std::set<Reason> print_new_reasons(const Context& context, Awaited awaited,
 /// A server on probation has answered, but has no vote yet. It must not count as one that has
 /// failed, because those get much more time to receive their locks again.
 void await_probations(LockService& service, steady_clock::time_point last) {
-    const auto may_be_on_probation = [](const NodeInfo& node) {
-        return !is_connected(node) && !node.version.empty();
-    };
     last = std::min(last, steady_clock::now() + protocol::kProbation + seconds(1));
     for (; steady_clock::now() < last; std::this_thread::sleep_for(std::chrono::milliseconds(50))) {
         const auto nodes = service.nodes().get();
-        if (!nodes || std::ranges::none_of(*nodes, may_be_on_probation)) return;
+        if (!nodes || std::ranges::none_of(*nodes, has_only_answered)) return;
     }
 }
 
@@ -334,12 +340,15 @@ Result<std::vector<NodeInfo>> check_nodes(const Context& context, LockService& s
     if (!nodes) return nodes;
     Nanos slowest{0};
     for (std::size_t i = 0; i < nodes->size(); ++i) {
-        if (!(*nodes)[i].ready) checks.cancel(i);
+        if (!(*nodes)[i].ready && !has_only_answered((*nodes)[i])) checks.cancel(i);
         slowest = std::max(slowest, (*nodes)[i].round_trip.value_or(Nanos{0}));
     }
     const std::vector<WriteCheck> found = checks.wait(std::chrono::milliseconds(300) + 3 * slowest);
     for (std::size_t i = 0; i < nodes->size(); ++i) {
-        if ((*nodes)[i].ready) report_check(found[i], context.json, (*nodes)[i], remarks);
+        NodeInfo& node = (*nodes)[i];
+        if (node.ready) report_check(found[i], context.json, node, remarks);
+        if (has_only_answered(node) && found[i].writes_stall)
+            add_remark(node.cause, found[i].fault);
     }
     return nodes;
 }

@@ -64,6 +64,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         WriteCheck found = found_;
         if (done_ || !found.fault.empty()) return found;
         if (awaits_write_) found.fault = writes_stall();
+        found.writes_stall = awaits_write_;
         found.unfinished = !awaits_write_;
         return found;
     }
@@ -208,8 +209,8 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
 
     void on_failed(const Cause& cause) override {
         done_ = true;
-        found_.fault =
-            awaits_write_ && questions_.unanswered() ? writes_stall() : kNotChecked + cause.text;
+        found_.writes_stall = awaits_write_ && questions_.unanswered();
+        found_.fault = found_.writes_stall ? writes_stall() : kNotChecked + cause.text;
     }
 
     std::string writes_stall() const {
@@ -261,7 +262,10 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
         found.fault = fault_;
         for (const ServerWriteCheck& server : servers_) {
             WriteCheck one = server.result();
-            if (found.fault.empty()) found.fault = std::move(one.fault);
+            if (found.fault.empty()) {
+                found.fault = std::move(one.fault);
+                found.writes_stall = one.writes_stall;
+            }
             found.refusals.insert(found.refusals.end(), one.refusals.begin(), one.refusals.end());
             found.odd_errors.insert(found.odd_errors.end(), one.odd_errors.begin(),
                                     one.odd_errors.end());

@@ -34,7 +34,8 @@ struct WriteCheck {
         std::string text;
         bool harmless = false;  ///< Locks have another way.
     };
-    std::string fault;  ///< Why nobody gets a lock there, or why the check has failed.
+    std::string fault;          ///< Why nobody gets a lock there, or why the check has failed.
+    bool writes_stall = false;  ///< That is the `fault`: it answers only reads.
     std::vector<Refusal> refusals;
     std::vector<OddError> odd_errors;
     std::size_t servers = 0;           ///< How many have answered all questions.
