@@ -4,6 +4,7 @@ import json
 import re
 import signal
 import subprocess
+import time
 import urllib.request
 
 import pytest
@@ -113,6 +114,35 @@ def test_wait_ready_does_not_lengthen_the_quarantine_of_others(server):
 def test_wait_ready_admits_a_cache_that_only_strict_refuses(server):
     server.command("CONFIG", "SET", "maxmemory-policy", "allkeys-lru", "maxmemory", "1gb")
     assert "has started recently" in call(server.uri, "nodes", "--wait-ready", "--timeout", 0).stderr
+
+
+def seconds_until_ready(server, *options):
+    ended = call(server.uri, "nodes", "--wait-ready", "--timeout", 0, *options)
+    left = re.search(r"has started recently; ready in (?:(\d+)m)? ?(?:(\d+)s)?", ended.stderr)
+    assert ended.returncode == 69 and left, ended
+    return 60 * int(left[1] or 0) + int(left[2] or 0)
+
+
+def test_wait_ready_refuses_a_server_only_if_the_users_guard_does(server):
+    server.command("CONFIG", "SET", "maxmemory-policy", "volatile-ttl", "maxmemory", "1gb")
+    assert "volatile-ttl" in call(server.uri, "nodes", "--wait-ready", "--timeout", 0).stderr
+    assert seconds_until_ready(server, "--restart-guard", "off") > 0
+
+
+@pytest.mark.parametrize(("guard", "seconds"), [("off", 68), ("auto", 130), ("strict", 145)])
+def test_wait_ready_waits_for_the_quarantine_of_the_users_guard_and_then_for_the_holders(server, guard, seconds):
+    left = seconds_until_ready(server, "--restart-guard", guard)
+    uptime = int(re.search(r"uptime_in_seconds:(\d+)", server.command("INFO", "server"))[1])
+    assert seconds - uptime - 2 <= left <= seconds + 1
+
+
+def test_wait_ready_counts_from_a_failover_whose_quarantine_was_ended(server):
+    must(server.uri, "nodes")
+    began = time.monotonic()
+    run_id, history, *_ = server.command("GET", MARK).split()
+    server.command("SET", MARK, f"{run_id} {history} failover {round(time.time() * 1000)} granted ended={round(time.time() * 1000)}")
+    assert only_node(server.uri)["ready"]
+    assert seconds_until_ready(server) >= 144 - (time.monotonic() - began)
 
 
 def test_doctor_reads_the_mark_and_writes_none():

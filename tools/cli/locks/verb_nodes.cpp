@@ -18,10 +18,12 @@
 
 #include <quorumlock/observer.h>
 
+#include "lib/base/bounds.h"
 #include "lib/base/cause_parts.h"
 #include "lib/base/text.h"
+#include "lib/protocol/quarantine.h"
 #include "lib/protocol/server_mark.h"
-#include "lib/service/handles/service_state.h"
+#include "lib/service/settings.h"
 #include "tools/cli/common/durations.h"
 #include "tools/cli/common/output.h"
 #include "tools/cli/common/table.h"
@@ -101,15 +103,6 @@ std::size_t count_ready(const std::vector<NodeInfo>& nodes) {
         std::count_if(nodes.begin(), nodes.end(), [](const NodeInfo& info) { return info.ready; }));
 }
 
-/// Makes the quarantine longer. A server is then ready only if it has been up for one normal
-/// quarantine (until it votes again), 7 s (until every client has reached it again) and max_ttl
-/// (until every renewed lock has its vote).
-void allow_no_recent_start(ServiceOptions& options) {
-    options.restart_guard = RestartGuard::strict;
-    options.max_ttl = std::min<Nanos>(2 * options.max_ttl + seconds(8), limits::kMaxMaxTtl);
-    options.fence_retention = Nanos{0};
-}
-
 /// It has no vote, although it has answered. It may be on probation, or unable to store its mark.
 bool has_only_answered(const NodeInfo& node) {
     return !is_connected(node) && !node.version.empty();
@@ -132,10 +125,11 @@ void report_odd_errors(const WriteCheck& check, NodeInfo& node, std::vector<std:
 /// For --wait-ready: finds the nodes that the next restart has to wait for.
 class RestartWait {
   public:
-    /// `settings`: as given, without allow_no_recent_start().
-    RestartWait(Settings settings, bool fence)
+    /// `quarantine`: its length after a restart.
+    RestartWait(Settings settings, bool fence, Nanos quarantine)
         : settings_(std::move(settings)),
           fence_(fence),
+          quarantine_(quarantine),
           repair_(settings_.service.max_ttl + seconds(8)) {}
 
     std::vector<NodeReport> not_yet(const std::vector<NodeInfo>& nodes) {
@@ -143,15 +137,15 @@ class RestartWait {
         std::vector<bool> answered;
         for (const NodeInfo& info : nodes)
             answered.push_back(is_connected(info) || has_only_answered(info));
-        checks_ =
-            WriteChecks(settings_, {.fence = fence_, .time_in_scripts = true}, answered).wait();
+        checks_ = WriteChecks(settings_, {.fence = fence_, .for_restart = true}, answered).wait();
         ++connections_;
+        recovered_at_.resize(nodes.size(), BootClock::now());
         std::vector<NodeReport> young, broken;
         for (std::size_t i = 0; i < nodes.size(); ++i) {
             const NodeInfo& info = nodes[i];
-            if (info.ready) continue;
-            const auto left = std::chrono::ceil<seconds>(info.quarantined);
-            if (left > seconds(0)) {
+            if (is_connected(info)) {
+                const auto left = std::chrono::ceil<seconds>(time_to_recover(i, info));
+                if (left <= seconds(0)) continue;
                 young.push_back({info.node, NodeVote::failed,
                                  "has started recently; ready in " + format_duration(left),
                                  CauseClass::quarantined});
@@ -220,12 +214,32 @@ class RestartWait {
     }
 
   private:
+    Nanos quarantine_after(const WriteCheck::Start& start) const {
+        const RestartGuard guard = settings_.service.restart_guard;
+        if (guard == RestartGuard::off) return Nanos{0};
+        const bool is_longer = start.is_failover || guard == RestartGuard::strict;
+        return quarantine_ + (is_longer ? kCutOffPrimaryGrants : Nanos{0});
+    }
+
+    /// A server must vote again, and then get the vote of every renewed lock back. One that was
+    /// spared its quarantine gets that time too, because it may only have been taken for new.
+    Nanos time_to_recover(std::size_t node, const NodeInfo& info) {
+        const Instant now = BootClock::now();
+        Instant& at = recovered_at_[node];
+        if (info.quarantined > Nanos{0}) at = std::max(at, now + info.quarantined + repair_);
+        for (const WriteCheck::Start& start : checks_[node].starts)
+            at = std::max(at, start.at + quarantine_after(start) + repair_);
+        return at - now;
+    }
+
     const Settings settings_;
     const bool fence_;
+    const Nanos quarantine_;
     /// Within this time every client reaches a node again, and renews its locks there.
     const Nanos repair_;
     const steady_clock::time_point began_ = steady_clock::now();
     std::vector<WriteCheck> checks_;
+    std::vector<Instant> recovered_at_;  ///< By node.
     MissingLocks missing_locks_;
     int connections_ = 0;
     std::string last_broken_, left_out_;
@@ -361,16 +375,16 @@ Result<std::vector<NodeInfo>> ask_nodes(const Context& context, const NodesFlags
     auto settings = context.settings();
     if (!settings) return std::move(settings).error();
     const Settings given = *settings;
-    const bool is_strict = settings->service.restart_guard == RestartGuard::strict;
-    if (flags.wait_ready) allow_no_recent_start(settings->service);
     notices->omitted = warnings_about(settings->nodes);  // Every subcommand prints these.
     settings->service.observer = std::move(notices);
-    auto service = detail::open_watched(std::move(settings->nodes), std::move(settings->service),
-                                        nullptr, !is_strict);
+    auto service = LockService::open(std::move(settings->nodes), std::move(settings->service));
     if (!service) return std::move(service).error();
-    return flags.wait_ready
-               ? wait_ready(context, *service, RestartWait(given, context.fence), *timeout, remarks)
-               : check_nodes(context, *service, given, remarks);
+    if (!flags.wait_ready) return check_nodes(context, *service, given, remarks);
+    const auto checked = detail::check_options(given.service);
+    if (!checked) return checked.error();
+    const Nanos quarantine = protocol::quarantine_span(given.service.max_ttl, checked->drift_ppm);
+    return wait_ready(context, *service, RestartWait(given, context.fence, quarantine), *timeout,
+                      remarks);
 }
 
 int run_nodes(const Context& context, const NodesFlags& flags) {

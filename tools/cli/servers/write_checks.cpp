@@ -11,12 +11,15 @@
 #include <string_view>
 #include <utility>
 
+#include "lib/base/bounds.h"
 #include "lib/base/cause_parts.h"
 #include "lib/base/phrases.h"
 #include "lib/base/text.h"
 #include "lib/nodes/redis/cluster/cluster_node.h"
+#include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_commands.h"
 #include "lib/nodes/redis/redis_errors.h"
+#include "lib/protocol/server_mark.h"
 #include "lib/resp/writer.h"
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/servers/redis_checkup.h"
@@ -48,10 +51,11 @@ bool rejects_shebang(std::string_view error) { return error.find("near '#'") != 
 /// command, so a command that has nothing to do shows them all.
 class ServerWriteCheck final : private nodes::QuestionEvents {
   public:
-    /// `key` does not exist.
-    ServerWriteCheck(nodes::NodeUri uri, std::string key, CheckScope scope, Nanos limit,
-                     env::Env& env)
+    /// `key` does not exist. `mark_key` is empty if the client uses no marks.
+    ServerWriteCheck(nodes::NodeUri uri, std::string key, std::string mark_key, CheckScope scope,
+                     Nanos limit, env::Env& env)
         : key_(std::move(key)),
+          mark_key_(std::move(mark_key)),
           scope_(scope),
           env_(env),
           questions_(std::move(uri), limit, env, *this) {
@@ -92,7 +96,7 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
     }
 
     void on_answer(std::size_t index, const resp::Value& reply) override {
-        if (asked_script_time_) return take_script_time(reply);
+        if (!second_batch_.empty()) return (this->*second_batch_[index])(reply);
         if (selects() && index-- == 0) return take_select(reply);
         awaits_write_ = index == kGet;
         heard_ = env_.event_now();
@@ -122,6 +126,24 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
             found_.refusals.push_back(
                 {kSubject, kRefusesCommand + nodes::cause_of(reply.text).text, /*by_acl=*/false});
         }
+    }
+
+    void take_uptime(const resp::Value& reply) {
+        const auto number = [&reply](std::string_view key) {
+            return parse_number<std::int64_t>(nodes::info_field(reply.text, key)).value_or(-1);
+        };
+        if (const auto up = number("uptime_in_seconds"); up >= 0)
+            found_.starts.push_back({env_.event_now() - clamped<std::chrono::seconds>(up)});
+        const std::int64_t shown = number("server_time_usec");  // Redis 6.0 lacks it.
+        server_wall_ = shown > 0 ? clamped<std::chrono::microseconds>(shown)
+                                 : env_.wall_now() + found_.clock_ahead.value_or(Nanos{0});
+    }
+
+    void take_mark(const resp::Value& reply) {
+        const auto mark = protocol::ServerMark::parse(reply.text);
+        if (reply.type != resp::Type::string || !mark || !mark->shows_loss()) return;
+        found_.starts.push_back({env_.event_now() - std::max(server_wall_ - mark->since, Nanos{0}),
+                                 mark->state == protocol::ServerMark::State::failover});
     }
 
     void take_error(std::size_t index, std::string_view error) {
@@ -182,14 +204,25 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         }
     }
 
-    void on_batch_answered() override {
-        // Some providers refuse TIME only in scripts. Don't add to ACL LOG by asking in vain.
-        const bool may_ask = scope_.time_in_scripts && found_.accepted.contains("time") &&
-                             !key_denied_ && !eval_refused_;
-        if (may_ask && found_.fault.empty() && !std::exchange(asked_script_time_, true)) {
-            questions_.ask({"EVAL", "return redis.call('TIME')", "1", key_});
-            return questions_.send();
+    /// It does not add to ACL LOG by asking for a key or a command that was refused before.
+    void ask_second_batch() {
+        questions_.ask({"INFO", "server"});
+        second_batch_.push_back(&ServerWriteCheck::take_uptime);
+        if (!mark_key_.empty() && !key_denied_ && found_.accepted.contains("get")) {
+            questions_.ask({"GET", mark_key_});
+            second_batch_.push_back(&ServerWriteCheck::take_mark);
         }
+        // Some providers refuse TIME only in scripts.
+        if (found_.accepted.contains("time") && !key_denied_ && !eval_refused_) {
+            questions_.ask({"EVAL", "return redis.call('TIME')", "1", key_});
+            second_batch_.push_back(&ServerWriteCheck::take_script_time);
+        }
+        questions_.send();
+    }
+
+    void on_batch_answered() override {
+        if (scope_.for_restart && found_.fault.empty() && second_batch_.empty())
+            return ask_second_batch();
         questions_.stop();
         done_ = true;
         found_.servers = 1;
@@ -217,14 +250,16 @@ class ServerWriteCheck final : private nodes::QuestionEvents {
         return nodes::writes_stall(short_duration(env_.event_now() - heard_)).text;
     }
 
-    const std::string key_;
+    const std::string key_, mark_key_;
     const CheckScope scope_;
     env::Env& env_;
     nodes::RedisQuestions questions_;
     WriteCheck found_;
+    std::vector<void (ServerWriteCheck::*)(const resp::Value&)> second_batch_;  ///< Its readers.
     Instant heard_{};
+    Nanos server_wall_{0};
     bool awaits_write_ = false, load_denied_ = false, key_denied_ = false, done_ = false;
-    bool eval_refused_ = false, asked_script_time_ = false;
+    bool eval_refused_ = false;
 };
 
 /// Checks one node: a server, or each primary of a cluster.
@@ -236,13 +271,14 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
           // The documented permissions cover this key, whatever the user's locks are called.
           // Its name is fixed, so that ACL LOG can count repeated refusals in one entry.
           key_(options.prefix + std::string(nodes::kRecordPrefix) + ":check"),
+          options_(options),
           limit_(options.connect_timeout),
           scope_(scope),
           env_(env) {
         if (uri_.is_cluster()) {
             ask_for_primaries();
         } else {
-            servers_.emplace_back(uri_, key_, scope_, limit_, env_);
+            servers_.emplace_back(uri_, key_, mark_key({}, {}), scope_, limit_, env_);
         }
     }
 
@@ -269,6 +305,7 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
             found.refusals.insert(found.refusals.end(), one.refusals.begin(), one.refusals.end());
             found.odd_errors.insert(found.odd_errors.end(), one.odd_errors.begin(),
                                     one.odd_errors.end());
+            found.starts.insert(found.starts.end(), one.starts.begin(), one.starts.end());
             found.servers += one.servers;
             found.accepted.merge(one.accepted);
             found.unfinished = found.unfinished || one.unfinished;
@@ -277,6 +314,10 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     }
 
   private:
+    std::string mark_key(std::string_view id, std::string_view tag) const {
+        if (options_.restart_guard == RestartGuard::off) return {};
+        return nodes::server_mark_key(options_.prefix, id, tag);
+    }
     void ask_for_primaries() {
         asking_ = true;
         nodes::SeedQuestion::Events& self = *this;
@@ -284,7 +325,8 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
     }
     bool on_seed_reply(const resp::Value& reply, const nodes::NodeUri& seed) override {
         for (nodes::ClusterPrimary& primary : nodes::primaries_in(reply, seed, uri_))
-            servers_.emplace_back(std::move(primary.uri), key_ + primary.tag, scope_, limit_, env_);
+            servers_.emplace_back(std::move(primary.uri), key_ + primary.tag,
+                                  mark_key(primary.id, primary.tag), scope_, limit_, env_);
         asking_ = servers_.empty();
         return !asking_;
     }
@@ -295,6 +337,7 @@ class NodeWriteCheck final : private nodes::SeedQuestion::Events {
 
     nodes::NodeUri uri_;
     const std::string key_;
+    const ServiceOptions& options_;
     const Nanos limit_;
     const CheckScope scope_;
     env::Env& env_;

@@ -34,10 +34,16 @@ struct WriteCheck {
         std::string text;
         bool harmless = false;  ///< Locks have another way.
     };
+    /// A server's start, or the restart or failover that its mark names.
+    struct Start {
+        Instant at{};
+        bool is_failover = false;
+    };
     std::string fault;          ///< Why nobody gets a lock there, or why the check has failed.
     bool writes_stall = false;  ///< That is the `fault`: it answers only reads.
     std::vector<Refusal> refusals;
     std::vector<OddError> odd_errors;
+    std::vector<Start> starts;         ///< Only with CheckScope::for_restart.
     std::size_t servers = 0;           ///< How many have answered all questions.
     std::set<std::string> accepted;    ///< Named as in Refusal::what.
     std::optional<Nanos> clock_ahead;  ///< Of this machine's. Not known for a cluster.
@@ -45,8 +51,9 @@ struct WriteCheck {
 };
 
 struct CheckScope {
-    bool fence = true;             ///< Also the commands for fencing tokens.
-    bool time_in_scripts = false;  ///< With `fence`. It takes another round trip.
+    bool fence = true;  ///< Also the commands for fencing tokens.
+    /// Also the servers' starts and, with `fence`, TIME in scripts. It takes another round trip.
+    bool for_restart = false;
 };
 
 class WriteChecks {
