@@ -43,6 +43,18 @@ def test_break_works_in_a_quarantine_and_stops_the_holder(server):
     assert not server.command("EXISTS", "job")
 
 
+@pytest.mark.parametrize(("count", "survives", "code"), [(1, False, 1), (1, True, 0), (3, False, 1), (3, True, 69)])
+def test_extend_advises_to_end_a_quarantine_only_if_the_lock_has_survived(count, survives, code):
+    with Servers(count, "--save", "") as servers:
+        must(servers.nodes, "nodes")
+        servers.command("SAVE")
+        token = must(servers.nodes, "acquire", "x", "--only-token", "--ttl", "10m", *LONG).strip()
+        for server in servers[:2]:
+            restart(server, save=survives)
+        ended = call(servers.nodes, "extend", "x", token, *LONG)
+    assert (ended.returncode, "--end-quarantine" in ended.stderr, "the lock is lost" in ended.stderr) == (code, code == 69, code == 1)
+
+
 def test_the_servers_of_cluster_up_have_no_probation_unless_they_have_crashed(directory):
     cluster = (COMMAND, "cluster", "--json", "--dir", directory / "c")
     try:

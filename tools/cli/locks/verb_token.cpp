@@ -2,6 +2,9 @@
 #include <CLI/CLI.hpp>
 #include <nlohmann/json.hpp>
 
+#include <algorithm>
+#include <cstddef>
+#include <format>
 #include <memory>
 
 #include "tools/cli/common/output.h"
@@ -26,6 +29,24 @@ int finish(const Context& context, std::string_view verb, const nlohmann::ordere
     return context.not_written(verb, "done, but stdout cannot be written");
 }
 
+/// In a quarantine, the library calls no lock lost, because a running holder may restore its key.
+/// An extension by token restores nothing, so neither a retry nor the quarantine's end would help.
+Error extend_failure(LockService& service, const std::string& resource, const Error& error) {
+    if (error.code() != Errc::no_quorum ||
+        !std::ranges::contains(error.nodes(), CauseClass::quarantined, &NodeReport::kind))
+        return error;
+    const auto seen = service.inspect(resource).get();
+    if (!seen) return error;
+    const std::size_t all = seen->nodes.size();
+    const auto lacking = static_cast<std::size_t>(std::ranges::count_if(
+        seen->nodes, [](const NodeInspection& node) { return node.answered && !node.present; }));
+    if (all - lacking >= quorum_of(all)) return error;
+    return {Errc::lost,
+            std::format("{}: the lock is lost: {} of {} nodes no longer hold it",
+                        one_line(resource), lacking, all),
+            error.nodes()};
+}
+
 int run_extend(const Context& context, const TokenFlags& flags) {
     auto settings = context.settings();
     if (!settings) return context.fail("extend", settings.error());
@@ -36,7 +57,9 @@ int run_extend(const Context& context, const TokenFlags& flags) {
     auto service = LockService::open(settings->nodes, settings->service);
     if (!service) return context.fail("extend", service.error());
     auto extended = service->extend(flags.resource, flags.token, *ttl).get();
-    if (!extended) return report_error(context, "extend", extended.error());
+    if (!extended)
+        return report_error(context, "extend",
+                            extend_failure(*service, flags.resource, extended.error()));
 
     nlohmann::ordered_json object;
     put_bytes(object, "resource", flags.resource);
