@@ -177,6 +177,16 @@ def test_doctor_reads_the_mark_and_writes_none():
         assert doctor(server.uri, "guard", *LONG, "--restart-guard", "strict")[0] == 2
 
 
+def test_doctor_promises_no_quarantine_to_an_only_server_that_returns_empty(server):
+    code, found = doctor(server.uri, "persistence")
+    assert code == 0 and "only if a running program remembers it" in found["note"] and "appendonly yes" in found["note"]
+    assert "it is quarantined" in doctor(server.uri, "persistence", "--restart-guard", "strict")[1]["ok"]
+    server.command("CONFIG", "SET", "save", "3600 1")
+    assert "it is quarantined" in doctor(server.uri, "persistence")[1]["ok"]
+    server.command("ACL", "SETUSER", "default", "-config")
+    assert "unless it saves its data" in doctor(server.uri, "persistence")[1]["ok"]
+
+
 def test_doctor_writes_no_mark_in_a_cluster():
     with Server("--cluster-enabled", "yes", "--cluster-announce-ip", HOST) as member:
         member.command("CLUSTER", "ADDSLOTSRANGE", 0, 16383)

@@ -252,9 +252,23 @@ class ServerJudge {
                            (strict ? ", and strict refuses this server" : ""),
                        "check the fencing token where you write, or use servers that report it");
         }
+        if (alone_ && !strict && facts_.saves_data() != true) return may_look_new(how);
         say("persistence", Severity::ok,
             how + ": after a restart it is quarantined (--restart-guard " +
                 (strict ? "strict" : "auto") + ")");
+    }
+
+    /// The only server is taken for new if it returns without its mark (rule G11).
+    void may_look_new(const std::string& how) {
+        const std::string then =
+            ", it looks new after a restart, and gets a quarantine only if a running program "
+            "remembers it";
+        if (!facts_.saves_data().has_value())
+            return say("persistence", Severity::ok, how + ": unless it saves its data" + then);
+        say("persistence", Severity::note,
+            how + " and no snapshots: because it returns empty" + then,
+            "so that new programs notice a restart too, " +
+                std::string(facts_.config_refused ? kAskForAppendOnly : kAppendOnlyAdvice));
     }
 
     void eviction() {
