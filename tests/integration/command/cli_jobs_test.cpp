@@ -225,10 +225,7 @@ TEST(CliJobsFailover, a_success_is_recorded_however_far_the_new_clock_is_behind)
         const std::string last = replica.command({"GET", "quorumlock:done:{j#quorumlock:last}"});
         EXPECT_THAT(last, HasSubstr(" succeeded "));
         EXPECT_EQ(replica.command({"GET", "quorumlock:done:{j#quorumlock:success}"}), last);
-        // The records of a quarantined server don't count.
-        EXPECT_EQ(
-            cli({"jobs", "j", "--check", "--restart-guard", "off", "--nodes", endpoint.uri()}).how,
-            "exit code 0");
+        EXPECT_EQ(cli({"jobs", "j", "--check", "--nodes", endpoint.uri()}).how, "exit code 0");
     }
 }
 

@@ -55,6 +55,19 @@ def test_extend_advises_to_end_a_quarantine_only_if_the_lock_has_survived(count,
     assert (ended.returncode, "--end-quarantine" in ended.stderr, "the lock is lost" in ended.stderr) == (code, code == 69, code == 1)
 
 
+def test_jobs_shows_what_a_quarantined_server_has(server):
+    must(server.uri, "run", "saved", "--once-per", "1h", "--", "true")
+    server.command("SAVE")
+    must(server.uri, "run", "lost", "--once-per", "1h", "--", "true")
+    assert call(server.uri, "jobs").stderr == ""
+    restart(server)
+    ended = call(server.uri, "jobs", "--json", *LONG)
+    assert ended.returncode == 0 and [each["job"] for each in json.loads(ended.stdout)["jobs"]] == ["saved"]
+    assert "runs may be missing" in json.loads(ended.stderr)["notice"]
+    assert [call(server.uri, "jobs", "--check", name, *LONG).returncode for name in ("saved", "lost")] == [0, 1]
+    assert not only_node(server.uri, *LONG)["ready"]
+
+
 def test_the_servers_of_cluster_up_have_no_probation_unless_they_have_crashed(directory):
     cluster = (COMMAND, "cluster", "--json", "--dir", directory / "c")
     try:

@@ -7,6 +7,8 @@
 #include <memory>
 #include <set>
 #include <string>
+#include <string_view>
+#include <utility>
 #include <vector>
 
 #include "tools/cli/common/output.h"
@@ -47,6 +49,28 @@ bool print_jobs(const Context& context, const JobsFlags& flags, const std::vecto
     return print_text(text);
 }
 
+bool has_quarantine(LockService& service) {
+    const auto nodes = service.nodes().get();
+    return nodes && std::ranges::any_of(
+                        *nodes, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; });
+}
+
+/// Like `list`, this shows what the servers have. The end of a quarantine brings no record back.
+Result<std::vector<NamedJob>> read_despite_quarantine(const Context& context, Settings settings,
+                                                      const std::set<std::string>& names) {
+    settings.service.restart_guard = RestartGuard::off;
+    settings.service.on_warning = [](std::string_view) {};  // The first service has warned.
+    auto service = LockService::open(settings.nodes, settings.service);
+    if (!service) return std::move(service).error();
+    auto jobs = read_jobs(*service, names);
+    if (jobs) {
+        context.notice(
+            "warning: runs may be missing, because a server that has restarted or failed over is "
+            "in quarantine; see quorumlock nodes");
+    }
+    return jobs;
+}
+
 int run_jobs(const Context& context, const JobsFlags& flags) {
     if (flags.prometheus && context.json) {
         return context.usage("jobs", "--prometheus and --json exclude each other");
@@ -67,6 +91,8 @@ int run_jobs(const Context& context, const JobsFlags& flags) {
     if (flags.names.empty()) names = find_jobs(*settings);
     if (!names) return context.fail("jobs", names.error());
     auto jobs = read_jobs(*service, *names);
+    if (!jobs && jobs.error().code() == Errc::no_quorum && has_quarantine(*service))
+        jobs = read_despite_quarantine(context, *settings, *names);
     if (!jobs) return context.fail("jobs", jobs.error());
     // A record may have expired since it was found.
     if (flags.names.empty()) std::erase_if(*jobs, [](const NamedJob& job) { return !job.known(); });
