@@ -192,6 +192,19 @@ def test_a_former_primary_that_has_restarted_must_be_named():
         must(new.uri, *TRY)
 
 
+def test_a_busy_primary_that_has_only_restarted_is_told_what_to_add():
+    with Servers(2, "--save", "", "--repl-diskless-sync-delay", "0", "--repl-backlog-size", "16kb") as (primary, replica):
+        follow(replica, primary)
+        quarantine(primary)
+        until(lambda: "state=online" in primary.command("INFO", "replication"))
+        # These writes push out the start of the backlog, which would show that it was not promoted.
+        for _ in range(100):
+            primary.command("SET", "page", "x" * 10_000)
+        assert "If it has only restarted, add --skip-former-primary" in refusal(primary.uri)
+        must(primary.uri, *END, "--skip-former-primary")
+        must(primary.uri, *TRY)
+
+
 def test_a_proxy_leads_to_the_new_primary():
     with promoted() as (old, new, _), Proxy(new.port, False) as proxy:
         follow(old, new)

@@ -164,9 +164,10 @@ std::string check_former(const MarkedPrimary& primary, const std::string& run_id
     }
     if (asked.empty()) {
         return std::format(
-            "its former primary was not found among its replicas, so it may still grant locks; "
-            "make it a replica of this server, and try again; if it is one, name it with "
-            "--former-primary HOST:PORT; {}",
+            "it looks like a promoted replica, and its former primary was not found among its "
+            "replicas. If it has only restarted, add --skip-former-primary. After a failover, the "
+            "former primary may still grant locks, so make it a replica of this server, and try "
+            "again; if it is one, name it with --former-primary HOST:PORT; {}",
             kSkipIfStopped);
     }
     // In a cluster, the others belong to other shards.
