@@ -136,17 +136,19 @@ void record(const Context& context, const RunFlags& flags, detail::JobTurn& turn
     const bool ran = ending.exec_error == 0;
     detail::JobResult result;
     // A command that was asked to end may exit with 0 before its work is done.
-    result.succeeded = ending.had_succeeded ||
-                       (ran && ending.exit_code == 0 && !ending.lock_lost && !ending.asked_to_end);
+    const bool was_stopped = ending.lock_lost || ending.asked_to_end || ending.cut_short;
+    result.succeeded = ran && ending.exit_code == 0 && !was_stopped;
     result.counts_anyway = ran && flags.count_failures;
     result.exit_code = ran                           ? ending.exit_code
                        : ending.exec_error == ENOENT ? kNotFound
                                                      : kNotRunnable;
     const bool counts = result.succeeded || result.counts_anyway;
     if (ran && !counts && !flags.quiet) {
-        const std::string why = ending.asked_to_end ? " was asked to stop here"
-                                                    : " failed here (exit code " +
-                                                          std::to_string(ending.exit_code) + ")";
+        const std::string why =
+            ending.asked_to_end ? " was asked to stop here"
+            : ending.exit_code == 0
+                ? " was stopped here"
+                : " failed here (exit code " + std::to_string(ending.exit_code) + ")";
         context.notice(flags.resource + why +
                        ", so this run does not count, and another machine may try" +
                        (flags.min_hold == "0" ? "" : " after --min-hold"));

@@ -125,6 +125,8 @@ void Supervisor::on_left_behind(Instant now) {
     // Without the guard, the other processes would go on if we were killed too. So end them now.
     if (!command_.guarded() || options_.background == Background::kill ||
         (asked_to_end_ && crashed)) {
+        // `kill` says that they are not part of the work.
+        if (options_.background != Background::kill) ending_.cut_short = true;
         terminate(now + options_.kill_after);
     } else if (asked_to_end_) {
         // A command that has handled the signal may have passed it on.
@@ -188,6 +190,7 @@ void Supervisor::on_signal(int signal, Instant now) {
             return on_stop_signal(signal, now);
         case SIGHUP:
             if (!options_.is_service && terminal_.closed()) {  // This is not a reload.
+                ending_.cut_short = true;
                 signal_all(SIGHUP);
                 signal_all(SIGCONT);  // A stopped command must get it too.
                 return;
@@ -207,13 +210,17 @@ void Supervisor::on_signal(int signal, Instant now) {
     signal_group(signal);
 }
 
-void Supervisor::reload(int signal) const {
+void Supervisor::reload(int signal) {
     const ReloadTerms terms{.command = status_ ? 0 : command_.pid(),
                             .is_service = options_.is_service,
                             .stops_as_one = options_.background == Background::by_result ||
                                             options_.background == Background::kill};
     const Receivers receivers = receivers_of(signal, terms, command_.processes());
-    for (const RunningProcess& each : receivers.processes) (void)::kill(each.pid, signal);
+    for (const RunningProcess& each : receivers.processes) {
+        // No command is left that would notice its death.
+        if (status_ && !each.ignores(signal)) ending_.cut_short = true;
+        (void)::kill(each.pid, signal);
+    }
     if (!receivers.obstacle.empty())
         options_.on_notice("the reload signal was not passed on: " + receivers.obstacle);
 }
@@ -311,10 +318,6 @@ void Supervisor::enforce(Instant now) {
     if (now >= look_at_) look_at_leftovers(now);
     if (now >= name_at_) {
         name_at_ = Instant::max();
-        // Not decided at its exit: it may have exited on a signal that reaches us a moment later.
-        // An explicit `wait` says that the background processes are part of the work.
-        ending_.had_succeeded = ending_.exit_code == 0 && !ending_.asked_to_end &&
-                                options_.background == Background::by_result;
         const std::vector<RunningProcess> left = command_.processes();
         if (!left.empty()) {  // They may have ended just now.
             options_.on_notice(

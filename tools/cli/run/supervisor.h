@@ -35,8 +35,8 @@ struct Ending {
     bool interrupted = false;   ///< The command had the terminal, and Ctrl-C ended it.
     bool asked_to_end = false;  ///< This program got SIGTERM, SIGINT or SIGQUIT.
     bool unhealthy = false;     ///< It was stopped because its checks failed.
-    /// It had exited with 0 under the lock, and only the processes that it left were still running.
-    bool had_succeeded = false;
+    /// Its processes got a signal that may have ended them, which its exit code need not show.
+    bool cut_short = false;
 };
 
 struct SupervisorOptions {
@@ -85,7 +85,7 @@ class Supervisor {
     void look_at_leftovers(Instant now);
     void on_stopped(int signal);
     void on_signal(int signal, Instant now);
-    void reload(int signal) const;
+    void reload(int signal);
     void on_stop_signal(int signal, Instant now);
     void watch_health(Instant now);
     /// Whether the command has failed, or was asked to stop.
