@@ -40,3 +40,14 @@ def test_max_hold_stops_the_background_work(server):
 def test_work_that_has_finished_and_a_daemon_that_is_declared_count(server, options, work):
     must(server.uri, *JOB, *options, "--", "sh", "-c", work)
     assert not is_repeated(server)
+
+
+def test_c_uses_the_users_shell(server):
+    """dash takes `false &` for a background job, and exits with 0."""
+    assert call(server.uri, *JOB, "-c", "false &>/dev/null", env={"SHELL": "/bin/bash"}).returncode == 1
+    assert is_repeated(server)
+
+
+@pytest.mark.parametrize("shell", ["", "/usr/sbin/nologin", "/bin/false", "/bin/true"])
+def test_c_uses_sh_for_a_user_without_a_shell(shell):
+    assert must("memory:", "run", "job", "-c", "echo $0", env={"SHELL": shell}) == "/bin/sh\n"

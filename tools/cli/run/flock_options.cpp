@@ -2,11 +2,26 @@
 
 #include <CLI/CLI.hpp>
 
+#include <cstdlib>
+#include <filesystem>
 #include <string>
 
 #include "tools/cli/common/number_option.h"
 
 namespace quorumlock::cli {
+namespace {
+
+/// $SHELL, as under flock. But systemd takes that variable from the account, and the shell of a
+/// service user only refuses logins.
+std::string users_shell() {
+    const char* const given = std::getenv("SHELL");
+    const std::filesystem::path shell = given != nullptr ? given : "";
+    const std::string name = shell.filename();
+    const bool is_none = name.empty() || name == "nologin" || name == "false" || name == "true";
+    return is_none ? "/bin/sh" : shell.string();
+}
+
+}  // namespace
 
 void add_flock_options(CLI::App& verb, RunFlags& flags, Context& context) {
     const std::string group = "Options of flock(1)";
@@ -36,9 +51,10 @@ void add_flock_options(CLI::App& verb, RunFlags& flags, Context& context) {
         if (!context.command.empty()) {
             throw CLI::ValidationError("-c", "a command follows \"--\" too; give only one");
         }
-        context.command = {"sh", "-c", text};
+        context.command = {users_shell(), "-c", text};
     };
-    verb.add_option_function<std::string>("-c,--command", set_command, "in place of -- sh -c TEXT")
+    verb.add_option_function<std::string>("-c,--command", set_command,
+                                          "in place of -- \"$SHELL\" -c TEXT")
         ->group(group);
 }
 
