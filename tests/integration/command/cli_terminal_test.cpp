@@ -58,7 +58,7 @@ TEST(CliTerminal, ctrl_c_reaches_the_command_once) {
     ASSERT_TRUE(run.shows("ready"));
     run.type("\x03");
     EXPECT_TRUE(run.shows("asked"));
-    EXPECT_EQ(run.exit_code(), 9);
+    EXPECT_EQ(run.exit_code(), 130);
 }
 
 TEST(CliTerminal, ctrl_c_ends_a_command_without_a_handler) {
@@ -72,7 +72,7 @@ TEST(CliTerminal, ctrl_c_ends_what_the_command_left_running) {
     OnTerminal run(run_script("sleep 60 & exit 0"));
     ASSERT_TRUE(run.shows("the lock stays held until these exit too"));
     run.type("\x03");
-    EXPECT_EQ(run.exit_code(), 0);
+    EXPECT_EQ(run.exit_code(), 130);
 }
 
 TEST(CliTerminal, ctrl_z_is_ignored_where_no_shell_could_wake_us) {
@@ -139,15 +139,15 @@ TEST(CliTerminal, ctrl_c_ends_the_whole_script_that_runs_us) {
 }
 
 // git and rsync show their progress only in the foreground, and never ask for the terminal.
-TEST(CliTerminal, a_step_of_a_script_is_in_the_foreground_and_reports_ctrl_c_by_its_exit_code) {
+TEST(CliTerminal, a_step_of_a_script_is_in_the_foreground_and_ctrl_c_stops_the_script) {
     std::string line = run_line(
         "trap \"exit 20\" INT; set -- $(cat /proc/$$/stat); [ $5 = $8 ] && echo foreground; "
         "while :; do sleep 0.1; done");
     line.pop_back();
-    OnTerminal script({"sh", "-c", line + " || exit; true"});
+    OnTerminal script({"sh", "-c", line + "; true"});
     ASSERT_TRUE(script.shows("foreground"));
     script.type("\x03");
-    EXPECT_EQ(script.exit_code(), 20);
+    EXPECT_EQ(script.exit_code(), 130);
 }
 
 TEST(CliTerminal, is_as_before_when_a_signal_has_ended_the_command) {

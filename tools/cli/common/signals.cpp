@@ -10,6 +10,7 @@
 #include <cstdint>
 #include <cstdio>
 #include <cstring>
+#include <utility>
 
 #include "lib/base/check.h"
 
@@ -78,6 +79,9 @@ std::optional<int> SignalSource::take() noexcept {
         const int signal = static_cast<int>(info.ssi_signo);
         if (!is_stop_signal(signal)) return signal;
         sigaddset(&final_mask_, signal);
+        const bool by_parent =
+            info.ssi_code == SI_USER && std::cmp_equal(info.ssi_pid, ::getppid());
+        if (signal == SIGINT && !by_parent) may_share_sigint_ = true;
         if (debouncer_.record(signal) != SignalDebouncer::Arrival::duplicate) return signal;
     }
     return std::nullopt;

@@ -74,6 +74,9 @@ class SignalSource {
     int fd() const noexcept { return fd_.get(); }
     /// The next signal; nullopt if none is pending. Skips the duplicates of a stop signal.
     std::optional<int> take() noexcept;
+    /// Whether take() has returned a SIGINT that the parent did not send. The parent may then have
+    /// got it too, as after Ctrl-C.
+    bool may_share_sigint() const noexcept { return may_share_sigint_; }
     /// The mask from before. A child restores it before it becomes another program.
     const sigset_t& previous_mask() const noexcept { return previous_; }
     const Wake& wake() const noexcept { return wake_; }
@@ -85,6 +88,7 @@ class SignalSource {
     SignalDebouncer debouncer_;
     Descriptor fd_, timer_;
     Wake wake_;
+    bool may_share_sigint_ = false;
 };
 
 /// Discards a blocked signal if it is pending.

@@ -1,6 +1,7 @@
 #include "tools/cli/run/child.h"
 
 #include <fcntl.h>
+#include <poll.h>
 #include <sys/prctl.h>
 #include <unistd.h>
 
@@ -43,6 +44,7 @@ std::vector<char*> pointers(const std::vector<std::string>& texts) {
     (void)::setpgid(0, 0);
     (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(128 + SIGKILL);  // The parent died before the prctl().
+    if (pollfd gate{spec.gate, POLLIN, 0}; gate.fd >= 0) (void)::poll(&gate, 1, -1);
     // SIGTTOU is still blocked here. Otherwise a background group could not do this.
     if (spec.terminal >= 0) (void)::tcsetpgrp(spec.terminal, ::getpid());
     (void)::signal(SIGPIPE, spec.ignore_sigpipe ? SIG_IGN : SIG_DFL);

@@ -20,6 +20,7 @@ struct ChildSpec {
     bool ignore_sigpipe = false;  ///< As it was when this program was started.
     bool ignore_sigchld = false;  ///< Likewise.
     int terminal = -1;            ///< The terminal whose foreground the child takes; -1: none.
+    int gate = -1;  ///< Unless it is -1, the child first waits until this is readable.
 };
 
 struct Child {

@@ -138,6 +138,7 @@ class Guard {
             spec_.environment.emplace_back(text.substr(0, name), text.substr(name + 1));
         }
         spec_.terminal = order.terminal;
+        if (order.terminal < 0) spec_.gate = -1;
         // The last look at the clock. From now on the guard kills the command when the lease ends.
         if (as_order(boot_now()) >= order.lease_end) {
             send({.error = GuardedCommand::kLeaseOver});
@@ -247,10 +248,13 @@ GuardedCommand::GuardedCommand(const ChildSpec& spec) {
     Descriptor theirs(ends[1]);
     // Then this process adopts what is left if the guard is killed.
     (void)::prctl(PR_SET_CHILD_SUBREAPER, 1);
+    if (::isatty(STDIN_FILENO) != 0) gate_.emplace();
     guard_ = ::fork();
     if (guard_ != 0) return;
     socket_.reset();
-    Guard(spec, theirs.get()).run();
+    ChildSpec gated = spec;
+    if (gate_) gated.gate = gate_->fd();
+    Guard(std::move(gated), theirs.get()).run();
 }
 
 int GuardedCommand::start(const Start& start) {
@@ -264,6 +268,8 @@ int GuardedCommand::start(const Start& start) {
     Report report;
     if (!receive(socket_.get(), report)) return ECHILD;
     pid_ = report.pid;
+    if (pid_ > 0 && start.terminal >= 0) start.before_terminal();
+    if (gate_) gate_->set();
     return report.error;
 }
 

@@ -39,6 +39,9 @@ class GuardedCommand {
         /// Added to ChildSpec::environment.
         std::vector<std::pair<std::string, std::string>> environment;
         int terminal = -1;  ///< See ChildSpec::terminal.
+        /// With a `terminal`: called when the command's group exists, before that gets the
+        /// terminal.
+        std::function<void()> before_terminal;
     };
     /// Starts the command, unless the lease has ended. Returns 0, kLeaseOver, or the errno of a
     /// failed fork.
@@ -77,6 +80,7 @@ class GuardedCommand {
     void on_guard_ended(int status) noexcept;
 
     Descriptor socket_;
+    std::optional<Wake> gate_;  ///< Set after Start::before_terminal.
     pid_t guard_ = -1;
     pid_t pid_ = -1;
     Instant lease_end_{};

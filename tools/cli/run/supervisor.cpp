@@ -44,9 +44,11 @@ Ending Supervisor::run() {
     std::list<std::stop_callback<decltype(wake_up)>> on_loss;
     for (const Lock& lock : locks_) on_loss.emplace_back(lock.lost(), wake_up);
     lease_end_ = held() ? validity_end() : boot_now();
-    const int error = command_.start({.lease_end = lease_end_,
-                                      .environment = options_.environment,
-                                      .terminal = terminal_.for_start()});
+    const int error =
+        command_.start({.lease_end = lease_end_,
+                        .environment = options_.environment,
+                        .terminal = terminal_.for_start(),
+                        .before_terminal = [this] { witness_.start(command_.pid()); }});
     if (error != 0) {
         (void)terminal_.take_back();
         ending_ = {.exit_code = 126, .exec_error = error};
@@ -75,6 +77,7 @@ void Supervisor::turn() {
     // Take the signals before looking at the children: a SIGCHLD that comes later wakes us again.
     const std::vector<int> signals = take_signals();
     const auto on_other = [this](pid_t pid, int status) {
+        witness_.on_reaped(pid, status);
         if (options_.check != nullptr) options_.check->on_reaped(pid, status);
     };
     while (const auto status = command_.take_status(on_other)) {
@@ -109,13 +112,19 @@ void Supervisor::on_ended(int status) {
     const bool by_signal = WIFSIGNALED(status);
     ending_.exit_code = by_signal ? 128 + WTERMSIG(status) : WEXITSTATUS(status);
     ending_.exec_error = command_.exec_error();
+    int key = 0;  // The signal that the terminal may have sent.
     if (terminal_.take_back() && by_signal) {
         terminal_.restore_modes();
-        ending_.interrupted = WTERMSIG(status) == SIGINT;
-        if (!asked_to_end_ && (ending_.interrupted || WTERMSIG(status) == SIGQUIT)) {
-            asked_to_end_ = true;
-            relay_.on_asked_by_terminal(WTERMSIG(status));
-        }
+        key = WTERMSIG(status);
+    }
+    if (witness_.finish()) {
+        key = SIGINT;
+        ending_.asked_to_end = true;
+    }
+    ending_.interrupted = key == SIGINT;
+    if (!asked_to_end_ && (key == SIGINT || key == SIGQUIT)) {
+        asked_to_end_ = true;
+        relay_.on_asked_by_terminal(key);
     }
     if (!command_.all_ended() && phase_ == Phase::running) on_left_behind(boot_now());
 }
@@ -164,7 +173,7 @@ void Supervisor::on_stopped(int signal) {
     if (signal == SIGSTOP) return;  // SIGSTOP is meant for the command, not for the job.
     const bool wants_terminal = signal == SIGTTIN || signal == SIGTTOU;
     if (wants_terminal && terminal_.ours()) {
-        terminal_.give(command_.pid());
+        give_terminal();
         signal_group(SIGCONT);
         return;
     }
@@ -174,8 +183,13 @@ void Supervisor::on_stopped(int signal) {
     if (stop_self(had_terminal) || wants_terminal) return;
     // No shell could wake us, so we did not stop. Without us the command would have ignored the
     // signal.
-    if (had_terminal) terminal_.give(command_.pid());
+    if (had_terminal) give_terminal();
     signal_group(SIGCONT);
+}
+
+void Supervisor::give_terminal() {
+    witness_.start(command_.pid());
+    terminal_.give(command_.pid());
 }
 
 void Supervisor::on_signal(int signal, Instant now) {
@@ -202,7 +216,7 @@ void Supervisor::on_signal(int signal, Instant now) {
             if (!status_) reload(signal);
             return;
         case SIGCONT:
-            if (!status_ && terminal_.for_start() >= 0) terminal_.give(command_.pid());
+            if (!status_ && terminal_.for_start() >= 0) give_terminal();
             break;
         default:
             break;

@@ -10,6 +10,7 @@
 #include <quorumlock/lock.h>
 
 #include "tools/cli/common/signals.h"
+#include "tools/cli/run/ctrl_c_witness.h"
 #include "tools/cli/run/guard.h"
 #include "tools/cli/run/health_check.h"
 #include "tools/cli/run/processes.h"
@@ -32,8 +33,8 @@ struct Ending {
     int exit_code = 0;          ///< Its own, or 128 + n for signal n.
     bool lock_lost = false;     ///< It was ended because the lock was lost, or ran without it.
     int exec_error = 0;         ///< The errno, if it never ran.
-    bool interrupted = false;   ///< The command had the terminal, and Ctrl-C ended it.
-    bool asked_to_end = false;  ///< This program got SIGTERM, SIGINT or SIGQUIT.
+    bool interrupted = false;   ///< The command had the terminal, so our caller missed a Ctrl-C.
+    bool asked_to_end = false;  ///< By SIGTERM, SIGINT or SIGQUIT to this program, or by Ctrl-C.
     bool unhealthy = false;     ///< It was stopped because its checks failed.
     /// Its processes got a signal that may have ended them, which its exit code need not show.
     bool cut_short = false;
@@ -84,6 +85,7 @@ class Supervisor {
     void on_left_behind(Instant now);
     void look_at_leftovers(Instant now);
     void on_stopped(int signal);
+    void give_terminal();
     void on_signal(int signal, Instant now);
     void reload(int signal);
     void on_stop_signal(int signal, Instant now);
@@ -109,6 +111,7 @@ class Supervisor {
     SupervisorOptions options_;
     Relay relay_;
     Terminal terminal_;
+    CtrlCWitness witness_;
     Phase phase_ = Phase::running;
     Instant hold_end_ = Instant::max();  ///< When --max-hold is over.
     Instant kill_at_{}, give_up_at_{};

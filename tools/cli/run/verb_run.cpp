@@ -175,7 +175,9 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
     const int code = finish(context, *plan, held, ending);
     if (leads(context) && ending.lock_lost && !ending.asked_to_end && !ending.unhealthy)
         return std::nullopt;
-    const bool by_ctrl_c = code == 128 + SIGINT && (ending.interrupted || ending.asked_to_end);
+    // As under flock, Ctrl-C stops the calling script, whatever the command has made of it.
+    const bool by_ctrl_c = ending.interrupted || signals.may_share_sigint() ||
+                           (code == 128 + SIGINT && ending.asked_to_end);
     return by_ctrl_c ? exit_code_after(SIGINT, ending.interrupted) : code;
 }
 
@@ -275,7 +277,7 @@ void add_run(CLI::App& app, Context& context) {
         "A process that you may not signal (under sudo, say) keeps the lock until it exits.\n"
         "Dapr nodes cannot renew a lock: there the command must exit within --ttl.\n"
         "Other exit codes: the command's own; 128+n for signal n; 126 it cannot be executed;\n"
-        "127 it was not found; 75 another holder has the lock; 69 no quorum.\n"
+        "127 it was not found; 130 after Ctrl-C; 75 another holder has the lock; 69 no quorum.\n"
         "For cron, write the full path of quorumlock, and name the servers in the crontab:\n"
         "  quorumlock run RESOURCE --quiet --conflict-exit-code 0 -- COMMAND\n"
         "For a daily job: start it on every machine with --once-per 24h. One machine runs it; the\n"

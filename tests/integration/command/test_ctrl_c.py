@@ -1,0 +1,74 @@
+"""After Ctrl-C, the script that has called `run` stops, as it does under flock."""
+
+import contextlib
+import os
+import shlex
+import signal
+import subprocess
+
+import pytest
+from project import COMMAND, until
+from quarantined_servers import must
+from redis_servers import Server
+
+RUN = f"{shlex.quote(str(COMMAND))} run x --nodes memory:"
+STEP = "sh -c 'trap \"touch cleaned; exit 0\" INT; touch began; while :; do sleep 0.1; done'"
+
+
+@contextlib.contextmanager
+def on_terminal(directory, shell, script):
+    """Yields the shell, and the descriptor of its keyboard."""
+    keys, terminal = os.openpty()
+    with subprocess.Popen(["setsid", "--ctty", shell, "-c", script], cwd=directory, stdin=terminal, stdout=terminal,
+                          stderr=terminal) as process:
+        try:
+            yield process, keys
+        finally:
+            os.close(keys)
+            os.close(terminal)
+            process.kill()
+
+
+def interrupt(directory, shell, script):
+    """Returns the exit code of the script."""
+    with on_terminal(directory, shell, script) as (process, keys):
+        until((directory / "began").exists)
+        os.write(keys, b"\x03")
+        code = process.wait(60)
+        until((directory / "cleaned").exists)
+    return code
+
+
+@pytest.mark.parametrize(("shell", "step"), [
+    ("sh", f"{RUN} -- {STEP}"), ("bash", f"{RUN} -- {STEP}"), ("bash", f"{RUN} -- {STEP} </dev/null"), ("bash", f"out=$({RUN} -- {STEP})"),
+    ("bash", f"trap 'exit 3' INT; {RUN} -- {STEP}"),
+    ("bash", f"{RUN} -- bash -c {shlex.quote(f'trap exit\\ 0 INT; {RUN} -- {STEP}; touch next')}")],
+    ids=["sh", "bash", "no stdin", "piped", "trap", "nested"])
+def test_the_next_step_does_not_begin(directory, shell, step):
+    assert interrupt(directory, shell, f"{step}; touch next") in (-signal.SIGINT, 130, 3)
+    assert not (directory / "next").exists()
+
+
+def test_the_job_does_not_count_and_its_lock_is_released(directory):
+    with Server() as server:
+        run = RUN.replace("memory:", server.uri)
+        assert interrupt(directory, "sh", f"exec {run} --once-per 1h --exit-code-file code -- {STEP}") == -signal.SIGINT
+        assert (directory / "code").read_text().strip() == "0" and not server.command("EXISTS", "x")
+        assert must(server.uri, "run", "x", "--once-per", "1h", "--", "echo", "ran") == "ran\n"
+
+
+def test_a_signal_to_the_scripts_process_group_stops_it_too(directory):
+    with subprocess.Popen(["bash", "-c", f"{RUN} -- {STEP}; touch next"], cwd=directory, stdin=subprocess.DEVNULL,
+                          start_new_session=True) as script:
+        until((directory / "began").exists)
+        os.killpg(script.pid, signal.SIGINT)
+        assert script.wait(60) == -signal.SIGINT
+
+
+def test_the_sigint_of_timeout_is_not_taken_for_ctrl_c(directory):
+    with on_terminal(directory, "sh", f"{RUN} -- timeout -s INT 0.2 sleep 600; exit $?") as (script, _):
+        assert script.wait(60) == 124
+
+
+def test_a_script_that_ignores_sigint_gets_the_commands_code(directory):
+    assert interrupt(directory, "sh", f"trap '' INT; {RUN} -- env --default-signal=INT {STEP}; exit $?") == 0

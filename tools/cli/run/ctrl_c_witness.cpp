@@ -1,0 +1,68 @@
+#include "tools/cli/run/ctrl_c_witness.h"
+
+#include <sys/prctl.h>
+#include <sys/wait.h>
+#include <unistd.h>
+
+#include <csignal>
+#include <utility>
+
+namespace quorumlock::cli {
+namespace {
+
+constexpr int kSawCtrlC = 1;  // The witness's exit code.
+
+/// Runs after a fork beside other threads, so only async-signal-safe calls are allowed.
+[[noreturn]] void await_ctrl_c(pid_t parent, pid_t command) noexcept {
+    (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
+    if (::getppid() != parent) ::_exit(0);
+    (void)::prctl(PR_SET_NAME, "lock-witness");
+    // A connection to a server must end when the parent closes it. Those have low descriptors.
+    for (int descriptor = 0; descriptor < 1024; ++descriptor) (void)::close(descriptor);
+    sigset_t awaited;
+    sigemptyset(&awaited);
+    sigaddset(&awaited, SIGINT);
+    sigaddset(&awaited, SIGRTMIN);  // It is delivered after a pending SIGINT.
+    for (;;) {
+        siginfo_t sent{};
+        const int signal = ::sigwaitinfo(&awaited, &sent);
+        if (signal == SIGRTMIN && sent.si_pid == parent) ::_exit(0);
+        // timeout(1) signals its own group. An inner `run` that does so passes Ctrl-C on.
+        if (signal == SIGINT && sent.si_pid != parent && sent.si_pid != command) ::_exit(kSawCtrlC);
+    }
+}
+
+}  // namespace
+
+void CtrlCWitness::start(pid_t command) {
+    struct sigaction interrupt {};
+    (void)::sigaction(SIGINT, nullptr, &interrupt);
+    if (interrupt.sa_handler == SIG_IGN || std::exchange(was_started_, true)) return;
+    // It must survive whatever is sent to the group, from its first instruction on.
+    sigset_t all, before;
+    sigfillset(&all);
+    (void)::pthread_sigmask(SIG_SETMASK, &all, &before);
+    const pid_t parent = ::getpid();
+    pid_ = ::fork();
+    if (pid_ == 0) await_ctrl_c(parent, command);
+    (void)::pthread_sigmask(SIG_SETMASK, &before, nullptr);
+    if (pid_ > 0) (void)::setpgid(pid_, command);
+}
+
+void CtrlCWitness::on_reaped(pid_t pid, int status) noexcept {
+    if (pid != pid_) return;
+    pid_ = -1;
+    has_seen_ = WIFEXITED(status) && WEXITSTATUS(status) == kSawCtrlC;
+}
+
+bool CtrlCWitness::finish() noexcept {
+    if (pid_ > 0) (void)::kill(pid_, SIGRTMIN);
+    while (pid_ > 0) {
+        (void)::kill(pid_, SIGCONT);  // SIGSTOP for the command's group pauses it too.
+        int status = 0;
+        if (::waitpid(pid_, &status, WUNTRACED) < 0 || !WIFSTOPPED(status)) on_reaped(pid_, status);
+    }
+    return has_seen_;
+}
+
+}  // namespace quorumlock::cli
