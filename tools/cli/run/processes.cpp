@@ -27,7 +27,7 @@ namespace quorumlock::cli {
 namespace {
 
 struct Entry : RunningProcess {
-    bool ended = false;
+    bool ended = false, stopped = false;
 };
 
 std::optional<Entry> read_entry(const char* pid) {
@@ -51,6 +51,7 @@ std::optional<Entry> read_entry(const char* pid) {
     entry.name = text.substr(open + 1, close - open - 1);
     // A process whose first thread has ended looks like a zombie, but its other threads run.
     entry.ended = (state == 'Z' || state == 'X') && threads <= 1;
+    entry.stopped = state == 'T';
     return entry;
 }
 
@@ -281,6 +282,19 @@ std::vector<RunningProcess> descendants(pid_t ancestor, pid_t known_child) {
         found.push_back(hidden_process(known_child, ancestor));
     }
     return found;
+}
+
+std::optional<SignalState> signal_state_of(const RunningProcess& process) {
+    const std::string shown = std::to_string(process.id_in_proc);
+    const std::optional<Entry> entry = read_entry(shown.c_str());
+    if (!entry || entry->ended) return std::nullopt;
+    SignalState state{.is_stopped = entry->stopped};
+    std::ifstream file("/proc/" + shown + "/status");
+    for (std::string line; std::getline(file, line);) {
+        if (line.starts_with("ShdPnd:"))
+            state.pending = std::strtoull(line.c_str() + 7, nullptr, 16);
+    }
+    return state;
 }
 
 bool is_shell(const RunningProcess& process) {

@@ -5,6 +5,7 @@
 
 #include <cstdint>
 #include <functional>
+#include <optional>
 #include <string>
 #include <vector>
 
@@ -25,6 +26,16 @@ struct RunningProcess {
     /// Whether it may take the signal with signalfd() or sigwait().
     bool awaits(int signal) const noexcept { return (awaited >> (signal - 1) & 1) != 0; }
 };
+
+struct SignalState {
+    bool is_stopped = false;
+    std::uint64_t pending = 0;  ///< One bit for each signal.
+
+    bool has_pending(int signal) const noexcept { return (pending >> (signal - 1) & 1) != 0; }
+};
+
+/// Reads it anew. nullopt: the process has ended, or is hidden.
+std::optional<SignalState> signal_state_of(const RunningProcess& process);
 
 /// Returns false if /proc is not mounted, or does not show this process under an id that can be
 /// translated.

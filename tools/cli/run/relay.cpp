@@ -23,12 +23,12 @@ Processes stopped_with(const Processes& all, pid_t root, int signal, SignalTo to
 
 }  // namespace
 
-Processes Relay::ask(int signal) {
+Processes Relay::ask(int signal, Instant limit) {
     const Processes all = command_.processes();
     // A signal has no timestamp. After a slow search, its duplicate would look like a later one.
     discard_pending(signal);
-    if (to_ == SignalTo::all) return ask_each(all, signal, hidden_groups(all, all));
-    return ask_each(stopped_with(all, command_.pid(), signal, to_), signal, {});
+    if (to_ == SignalTo::all) return ask_each(all, signal, hidden_groups(all, all), limit);
+    return ask_each(stopped_with(all, command_.pid(), signal, to_), signal, {}, limit);
 }
 
 void Relay::on_asked_by_terminal(int signal) {
@@ -39,23 +39,28 @@ void Relay::on_asked_by_terminal(int signal) {
     }
 }
 
-bool Relay::ask_heirs() {
+bool Relay::ask_heirs(Instant limit) {
     const Processes all = command_.processes();
     for (const RunningProcess& heir : all) {
         if (was_asked(heir) || !is_heir(all, heir)) continue;
         Processes chosen = stopped_with(all, heir.pid, SIGTERM, to_);
         std::erase_if(chosen, [this](const auto& each) { return was_asked(each); });
         (void)ask_each(chosen, SIGTERM,
-                       to_ == SignalTo::all ? hidden_groups(all, chosen) : std::set<pid_t>());
+                       to_ == SignalTo::all ? hidden_groups(all, chosen) : std::set<pid_t>(),
+                       limit);
     }
     return std::ranges::any_of(all, [this](const auto& each) { return was_asked(each); });
 }
 
-void Relay::ask_the_rest() {
+void Relay::ask_the_rest(Instant limit) {
     const Processes all = command_.processes();
     Processes chosen = all;
     std::erase_if(chosen, [this](const auto& each) { return was_asked(each); });
-    (void)ask_each(chosen, SIGTERM, hidden_groups(all, chosen));
+    (void)ask_each(chosen, SIGTERM, hidden_groups(all, chosen), limit);
+}
+
+void Relay::advance(Instant now) {
+    for (const pid_t pid : launched_.advance(now)) asked_.erase(pid);  // It may have had no signal.
 }
 
 bool Relay::was_asked(const RunningProcess& process) const {
@@ -64,9 +69,18 @@ bool Relay::was_asked(const RunningProcess& process) const {
     return found != asked_.end() && found->second == process.program;
 }
 
-Processes Relay::ask_each(const Processes& chosen, int signal, const std::set<pid_t>& as_groups) {
+Processes Relay::ask_each(const Processes& chosen, int signal, const std::set<pid_t>& as_groups,
+                          Instant limit) {
+    // A signal to a whole group cannot leave anybody out.
+    const std::set<pid_t> held = signal == SIGTERM && as_groups.empty()
+                                     ? launched_.hold_back(chosen, limit)
+                                     : std::set<pid_t>();
     Processes denied;
     for (const RunningProcess& each : chosen) {
+        if (held.contains(each.pid)) {
+            asked_[each.pid] = each.program;
+            continue;
+        }
         const bool with_group = as_groups.contains(::getpgid(each.pid));
         if (::kill(each.pid, with_group ? 0 : signal) != 0 && errno == EPERM) {
             denied.push_back(each);

@@ -10,6 +10,7 @@
 #include <vector>
 
 #include "tools/cli/run/guard.h"
+#include "tools/cli/run/launched.h"
 #include "tools/cli/run/processes.h"
 
 namespace quorumlock::cli {
@@ -21,21 +22,27 @@ enum class SignalTo {
 };
 
 /// Remembers which processes were asked to stop, because a second signal often means "stop at
-/// once". An heir is a process of the command whose parent has exited.
+/// once". An heir is a process of the command whose parent has exited. A `limit` is the time at
+/// which the processes may be killed.
 class Relay {
   public:
-    Relay(const GuardedCommand& command, SignalTo to) : command_(command), to_(to) {}
+    Relay(const GuardedCommand& command, SignalTo to)
+        : command_(command), to_(to), launched_(command) {}
 
     /// Passes a stop signal on while the command runs. Returns the processes that this user may not
     /// signal.
-    std::vector<RunningProcess> ask(int signal);
+    std::vector<RunningProcess> ask(int signal, Instant limit);
     /// The terminal has sent `signal` to the command's process group.
     void on_asked_by_terminal(int signal);
     /// Sends SIGTERM to the heirs that were not asked yet. Returns false if no process is shutting
     /// down: all that are left ignore it.
-    bool ask_heirs();
+    bool ask_heirs(Instant limit);
     /// Sends SIGTERM to all processes that were not asked yet.
-    void ask_the_rest();
+    void ask_the_rest(Instant limit);
+    /// Some processes are paused until their SIGTERM is due. Call this at the deadline().
+    void advance(Instant now);
+    /// Instant::max(): no process is paused.
+    Instant deadline() const noexcept { return launched_.deadline(); }
     /// Lets every process be asked again.
     void forget() noexcept {
         asked_.clear();
@@ -46,7 +53,7 @@ class Relay {
     bool was_asked(const RunningProcess& process) const;
     /// Signals each process once. Returns those that this user may not signal.
     std::vector<RunningProcess> ask_each(const std::vector<RunningProcess>& chosen, int signal,
-                                         const std::set<pid_t>& as_groups);
+                                         const std::set<pid_t>& as_groups, Instant limit);
     /// The process groups of `chosen` that have a hidden member. Its hidden children cannot be
     /// found, so only a signal to the whole group reaches them. Leaves out a group if a process
     /// of `all` that was not chosen would get that signal too.
@@ -55,6 +62,7 @@ class Relay {
 
     const GuardedCommand& command_;
     const SignalTo to_;
+    LaunchedProcesses launched_;
     /// The program that each ran then. A signal between fork and exec may have been lost.
     std::map<pid_t, std::string> asked_;
     std::set<pid_t> asked_groups_;

@@ -9,6 +9,7 @@
 #include <array>
 #include <list>
 #include <stop_token>
+#include <thread>
 #include <utility>
 
 #include "tools/cli/common/durations.h"
@@ -156,7 +157,8 @@ void Supervisor::look_at_leftovers(Instant now) {
         shutdown_end_ = std::min(shutdown_end_, now + options_.kill_after);
     look_at_ = std::min(now + kLookAgain, shutdown_end_);
     const bool overdue = now >= shutdown_end_;
-    if (asked_to_end_ && !overdue && relay_.ask_heirs()) return;  // They are shutting down.
+    const Instant limit = std::min(lease_end_, shutdown_end_);
+    if (asked_to_end_ && !overdue && relay_.ask_heirs(limit)) return;  // They are shutting down.
     const std::vector<RunningProcess> left = command_.processes();
     terminate(std::min(now + options_.kill_after, shutdown_end_));
     if (left.empty()) return;
@@ -217,6 +219,8 @@ void Supervisor::on_signal(int signal, Instant now) {
             return;
         case SIGCONT:
             if (!status_ && terminal_.for_start() >= 0) give_terminal();
+            // systemd and timeout(1) send it after SIGTERM. The relay resumes each process itself.
+            if (relay_.deadline() != Instant::max()) return;
             break;
         default:
             break;
@@ -242,7 +246,7 @@ void Supervisor::reload(int signal) {
 void Supervisor::on_stop_signal(int signal, Instant now) {
     const bool again = std::exchange(asked_to_end_, true);
     if (!status_) {
-        const auto denied = relay_.ask(signal);
+        const auto denied = relay_.ask(signal, phase_ == Phase::running ? lease_end_ : kill_at_);
         if (!ending_.lock_lost) keep_lock_for(names_of(denied));
     } else if (again) {
         relay_.forget();
@@ -316,6 +320,10 @@ void Supervisor::lose(const std::string& why, bool ask_servers, Instant now, Ins
     if (std::exchange(ending_.lock_lost, true)) return;
     // Asking the servers takes a moment. The guard kills in time.
     command_.set_lease_end(kill_at_);
+    while (relay_.deadline() < kill_at_) {  // No process may stay paused during that moment.
+        std::this_thread::sleep_for(relay_.deadline() - boot_now());
+        relay_.advance(boot_now());
+    }
     options_.on_loss(why + "; stopping the command", ask_servers);
 }
 
@@ -325,7 +333,7 @@ void Supervisor::terminate(Instant kill_at) {
     phase_ = Phase::terminating;
     name_at_ = look_at_ = Instant::max();
     options_.on_stopping();
-    relay_.ask_the_rest();
+    relay_.ask_the_rest(kill_at_);
 }
 
 void Supervisor::enforce(Instant now) {
@@ -343,7 +351,7 @@ void Supervisor::enforce(Instant now) {
         phase_ = Phase::killed;
         give_up_at_ = now + kGiveUpAfter;
     }
-    if (phase_ != Phase::killed) return;
+    if (phase_ != Phase::killed) return relay_.advance(now);
     command_.kill_all();
     // A wrapper that we may not kill, such as sudo, stops itself when its child is paused, and
     // would keep the lock forever. After a loss, the guard resumes only such wrappers.
@@ -372,6 +380,7 @@ void Supervisor::keep_lock_for(const std::string& unstoppable) {
 Instant Supervisor::next_deadline(Instant now) const {
     Instant next = std::min(name_at_, look_at_);
     if (options_.check != nullptr) next = std::min(next, options_.check->deadline());
+    if (phase_ != Phase::killed) next = std::min(next, relay_.deadline());
     if (phase_ == Phase::terminating) next = std::min(next, kill_at_);
     if (phase_ == Phase::killed) {
         next = std::min(next, now + (now < give_up_at_ ? kKillAgain : kGiveUpAfter));
