@@ -68,36 +68,36 @@ def test_the_end_of_a_run_cancels_the_locks_that_wait_for_memory(mode):
             run.kill()
 
 
-def test_a_nearly_full_cache_gets_a_warning_and_the_whole_run():
+def evicted_keys(server):
+    return int(re.search(r"evicted_keys:(\d+)", server.command("INFO", "stats"))[1])
+
+
+def test_a_nearly_full_cache_is_measured_only_with_few_names():
     with Server("--maxmemory-policy", "volatile-lru") as server:
-        assert bench(server.uri, "--cycles 5").stderr == ""
         leave_free(server, 5_000_000)
         assert bench(server.uri, "--cycles 50").stderr == ""
         leave_free(server, 500_000)
+        keys = server.command("DBSIZE")
         ended = bench(server.uri, "--cycles 50")
+        assert ended.returncode == 69 and re.search("would evict.*--reuse-names", ended.stderr)
+        assert server.command("DBSIZE") <= keys
         assert bench(server.uri, "--cycles 5 --reuse-names").stderr == ""
-    assert (ended.returncode, json.loads(ended.stdout)["cycles"]) == (0, 50)
-    assert "can evict" in ended.stderr
+        ended = bench(server.uri, "--cycles 5000 --reuse-names --workers 5000")
+        assert ended.returncode == 69 and "raise maxmemory" in ended.stderr
+        assert evicted_keys(server) == 0
 
 
 @pytest.mark.parametrize(("cluster", "options"), [
     (False, "--workers 16"), (True, "--rate 2000"), (False, "--hold 20000 --renew --ttl 10m"),
     (False, "--hold 10000 --contended --processes 2 --ttl 10m")])
-def test_a_cache_gets_a_warning_when_the_run_nearly_fills_it(cluster, options, tmp_path):
-    log = tmp_path / "log"
+def test_a_run_ends_before_a_cache_evicts(cluster, options):
     with Server("--maxmemory-policy", "volatile-lru", *(["--cluster-enabled", "yes"] if cluster else [])) as server:
         if cluster:
             make_a_cluster_of(server)
         leave_free(server, 3_000_000)
-        with log.open("w") as errors, subprocess.Popen(
-                [COMMAND, "bench", "--nodes", server.uri, *PATIENT, "--prefix", "p" * 200, "--seconds", "600", *options.split()],
-                stderr=errors) as run:
-            try:
-                until(lambda: "can evict" in log.read_text())
-                assert server.command("DBSIZE") > 100
-            finally:
-                run.terminate()
-    assert log.read_text().count("can evict") == 1
+        ended = bench(server.uri, f"--seconds 600 {options}")
+        assert (ended.returncode, "would evict" in ended.stderr, evicted_keys(server)) == (69, True, 0)
+        assert server.command("DBSIZE") > 100
 
 
 def test_a_server_that_refuses_info_is_not_asked_again():

@@ -40,28 +40,27 @@ TEST_F(BenchMemory, the_cycles_in_flight_must_fit) {
     EXPECT_TRUE(ends_at({"a", 300'000}));
 }
 
-TEST_F(BenchMemory, a_cache_or_a_server_that_was_full_before_ends_no_run) {
-    EXPECT_FALSE(ends_at({"cache", 10, /*evicts=*/true}));
+TEST_F(BenchMemory, a_server_that_was_full_before_ends_no_run_unless_it_evicts) {
     EXPECT_FALSE(ends_at({"full", -10}));
-    EXPECT_EQ(guard_.finish().text, "");
+    EXPECT_TRUE(ends_at({"cache", -10, /*evicts=*/true}));
+    EXPECT_THAT(guard_.finish().text, ::testing::HasSubstr("would evict"));
 }
 
-TEST_F(BenchMemory, a_cache_gets_a_warning_when_the_run_has_used_most_of_its_room) {
+TEST_F(BenchMemory, a_run_ends_when_it_has_used_most_of_the_room_of_a_cache) {
     for (const int free : {900'000'000, 100'000'000})
-        EXPECT_EQ(guard_.on_reading({"cache", free, /*evicts=*/true}), std::chrono::seconds(1));
-    EXPECT_EQ(said_, "");
-    EXPECT_EQ(guard_.on_reading({"cache", 50'000'000, /*evicts=*/true}), std::nullopt);
-    EXPECT_THAT(said_, ::testing::HasSubstr("cache can evict"));
+        EXPECT_FALSE(ends_at({"cache", free, /*evicts=*/true}));
+    EXPECT_TRUE(ends_at({"cache", 50'000'000, /*evicts=*/true}));
 }
 
-TEST_F(BenchMemory, a_cache_is_watched_until_all_processes_hold_their_locks) {
+TEST_F(BenchMemory, a_cache_keeps_the_room_to_double_its_hash_tables) {
+    EXPECT_FALSE(ends_at({"cache", 20'000'000, /*evicts=*/true, /*keys=*/100'000}));
+    EXPECT_TRUE(ends_at({"cache", 20'000'000, /*evicts=*/true, /*keys=*/1'000'000}));
+}
+
+TEST_F(BenchMemory, a_run_that_cannot_grow_needs_only_the_room_for_its_cycles_in_a_cache) {
     plan_.reuse_names = true;
-    plan_.hold = 10;
-    plan_.processes = 2;
-    guard_.on_locks_held();
-    EXPECT_NE(guard_.on_reading({"cache", 900'000'000, /*evicts=*/true}), std::nullopt);
-    window_.arrive(/*now=*/0);
-    EXPECT_EQ(guard_.on_reading({"cache", 900'000'000, /*evicts=*/true}), std::nullopt);
+    EXPECT_FALSE(ends_at({"cache", 500'000, /*evicts=*/true, /*keys=*/1'000'000}));
+    EXPECT_TRUE(ends_at({"cache", 10'000, /*evicts=*/true}));
 }
 
 TEST_F(BenchMemory, readings_are_frequent_only_if_the_run_could_soon_fill_the_server) {

@@ -130,6 +130,12 @@ BenchReport run_service(const Context& context, const Settings& settings, const 
         return failed(window);
     }
 
+    // Each worker would begin one cycle, even after the end of the run.
+    if (window.ended_for_memory) {
+        record.error = memory.finish();
+        return failed(window);
+    }
+
     HeldLocks held(*service, plan, window);
     if (plan.hold > 0) {
         if (auto taken = held.take_warm(); !taken) {

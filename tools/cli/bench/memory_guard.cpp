@@ -5,7 +5,6 @@
 #include <system_error>
 
 #include "tools/cli/bench/hold.h"
-#include "tools/cli/bench/words.h"
 #include "tools/cli/common/output.h"
 
 namespace quorumlock::cli {
@@ -16,6 +15,10 @@ namespace {
 constexpr std::int64_t kReserveDivisor = 16;
 /// A full cache still shows some free memory, because it evicts whole keys.
 constexpr std::int64_t kMinCacheReserve = 1'048'576;
+/// The two hash tables of a database can double in one step, and a cache then evicts to pay for it.
+constexpr std::int64_t kTableGrowthPerKey = 32;
+/// A lock, its counter and their commands.
+constexpr std::int64_t kCycleBytes = 1024;
 constexpr Nanos kMaxInterval = std::chrono::seconds(1);
 
 /// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
@@ -43,12 +46,8 @@ Nanos time_to_use(const BenchPlan& plan, bool takes_locks, std::int64_t free) {
 }  // namespace
 
 void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& nodes) {
-    if (!leaves_counters() && plan_.hold == 0) return;
-    starting_ = true;
     watch_.emplace(settings, nodes,
                    [this](const ServerMemory& memory) { return on_reading(memory); });
-    starting_ = false;
-    warn_of_eviction();
     try {
         watch_->keep_reading();
     } catch (const std::system_error& error) {
@@ -58,8 +57,8 @@ void MemoryGuard::start(const Settings& settings, const std::vector<NodeInfo>& n
 }
 
 std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
-    if (memory.evicts) return on_cache_reading(memory);
     if (nearly_full_) return std::nullopt;
+    if (memory.evicts) return on_cache_reading(memory);
     const bool taking = takes_locks();
     if (!taking && !leaves_counters()) return std::nullopt;
     const auto known = rooms_.find(memory.server);
@@ -75,42 +74,38 @@ std::optional<Nanos> MemoryGuard::on_reading(const ServerMemory& memory) {
         room.ample_until = time > 2 * kMaxInterval ? bench_now() + time.count() : 0;
         return std::min(time, kMaxInterval);
     }
-    nearly_full_ = one_line(memory.server);
+    return end_run(memory);
+}
+
+/// A full cache refuses nothing, so the run ends whoever has filled it.
+std::optional<Nanos> MemoryGuard::on_cache_reading(const ServerMemory& memory) {
+    const bool taking = takes_locks();
+    std::int64_t reserve = min_reserve(plan_, window_.requested_holds) +
+                           kCycleBytes * plan_.processes * std::max(plan_.workers, plan_.threads);
+    if (!taking && !leaves_counters())
+        return memory.free < reserve ? end_run(memory) : std::nullopt;
+    const Room& room =
+        rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
+    reserve += std::max(room.reserve, kMinCacheReserve) + memory.keys * kTableGrowthPerKey;
+    if (memory.free < reserve) return end_run(memory);
+    return std::min(time_to_use(plan_, taking, memory.free - reserve), kMaxInterval);
+}
+
+std::optional<Nanos> MemoryGuard::end_run(const ServerMemory& memory) {
+    nearly_full_ = memory;
     window_.ended_for_memory = true;
     window_.end(bench_now());
     return std::nullopt;
 }
 
-std::optional<Nanos> MemoryGuard::on_cache_reading(const ServerMemory& memory) {
-    if (plan_.process != 0) return std::nullopt;  // The first process warns for all.
-    const Room& room =
-        rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
-    if (memory.free <
-        std::max({room.reserve, kMinCacheReserve, min_reserve(plan_, window_.requested_holds)})) {
-        evicting_.push_back(one_line(memory.server));
-        if (!starting_) warn_of_eviction();
-        return std::nullopt;
-    }
-    // The window opens when the other processes have their locks too.
-    const bool taking = takes_locks() || (plan_.processes > 1 && bench_now() < window_.from());
-    if (!taking && !leaves_counters()) return std::nullopt;
-    return std::min(time_to_use(plan_, taking, memory.free), kMaxInterval);
-}
-
-void MemoryGuard::warn_of_eviction() {
-    if (evicting_.empty()) return;
-    std::ranges::sort(evicting_);
-    context_.notice("warning: at maxmemory, " + list_text(evicting_) +
-                    " can evict other programs' keys to make room for this run; " + advice());
-    evicting_.clear();
-}
-
 RunError MemoryGuard::finish() {
     watch_.reset();
     if (!nearly_full_) return {};
-    const std::string text = "stopped early, because " + *nearly_full_ +
-                             " is near its maxmemory, where it would refuse everybody's locks; " +
-                             advice();
+    const std::string text =
+        "stopped early, because " + one_line(nearly_full_->server) +
+        " is near its maxmemory, where it would " +
+        (nearly_full_->evicts ? "evict other programs' keys; " : "refuse everybody's locks; ") +
+        advice();
     context_.fail("bench", Error(Errc::no_quorum, text));
     return {.text = text, .needs_a_person = true};
 }
@@ -120,6 +115,8 @@ bool MemoryGuard::leaves_counters() const {
 }
 
 std::string MemoryGuard::advice() const {
+    if (!leaves_counters() && plan_.hold == 0)
+        return "each worker needs some memory, so lower --workers or raise maxmemory";
     if (!leaves_counters()) return "each held lock takes memory, so lower --hold";
     return std::string("each new name leaves a fencing counter for a few minutes, so ") +
            (plan_.hold > 0 ? "lower --hold, " : "") + "set a lower --rate or add --reuse-names";

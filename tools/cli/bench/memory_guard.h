@@ -1,4 +1,4 @@
-// Ends a run before its keys fill a server, because a full server grants no locks to anybody.
+// Ends a run before its keys fill a server, which would then refuse all locks or evict other keys.
 #pragma once
 
 #include <atomic>
@@ -19,8 +19,7 @@ class MemoryGuard {
     MemoryGuard(const Context& context, const BenchPlan& plan, BenchWindow& window)
         : context_(context), plan_(plan), window_(window) {}
 
-    /// Watches the servers. One that evicts keys ends no run, but gets a warning when it is nearly
-    /// full. It does nothing if the workload keeps only a few keys.
+    /// Watches the servers. If the workload keeps only a few keys, it reads each server once.
     void start(const Settings& settings, const std::vector<NodeInfo>& nodes);
     /// See MemoryWatch::OnReading.
     std::optional<Nanos> on_reading(const ServerMemory& memory);
@@ -36,7 +35,7 @@ class MemoryGuard {
     };
 
     std::optional<Nanos> on_cache_reading(const ServerMemory& memory);
-    void warn_of_eviction();
+    std::optional<Nanos> end_run(const ServerMemory& memory);
     bool takes_locks() const { return plan_.hold > 0 && !holds_all_; }
     bool leaves_counters() const;
     std::string advice() const;
@@ -46,9 +45,7 @@ class MemoryGuard {
     BenchWindow& window_;
     std::atomic<bool> holds_all_ = false;
     std::map<std::string, Room> rooms_;  ///< By server.
-    std::vector<std::string> evicting_;  ///< Nearly full, and not yet named in a warning.
-    bool starting_ = false;              ///< The first readings share one warning.
-    std::optional<std::string> nearly_full_;
+    std::optional<ServerMemory> nearly_full_;
     std::optional<MemoryWatch> watch_;
 };
 

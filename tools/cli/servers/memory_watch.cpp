@@ -34,6 +34,16 @@ std::optional<ServerMemory> memory_in(std::string_view info, const std::string& 
                         !policy.empty() && policy != "noeviction"};
 }
 
+/// `info` has lines such as "db0:keys=12,expires=3".
+std::int64_t keys_in(std::string_view info) {
+    std::int64_t keys = 0;
+    for (const std::string_view line : split(info, '\n')) {
+        if (!line.starts_with("db")) continue;
+        keys += parse_number<std::uint32_t>(cut(cut(line, '=').after, ',').before).value_or(0);
+    }
+    return keys;
+}
+
 /// Reads one server.
 class MemoryReader final : private nodes::QuestionEvents {
   public:
@@ -49,12 +59,18 @@ class MemoryReader final : private nodes::QuestionEvents {
 
   private:
     void ask() {
+        questions_.ask({"INFO", "keyspace"});
         questions_.ask({"INFO", "memory"});
         questions_.send();
     }
     void on_connected() override { ask(); }
-    void on_answer(std::size_t, const resp::Value& reply) override {
-        const auto memory = memory_in(reply.text, label());
+    void on_answer(std::size_t index, const resp::Value& reply) override {
+        if (index == 0) {
+            keys_ = keys_in(reply.text);
+            return;
+        }
+        auto memory = memory_in(reply.text, label());
+        if (memory) memory->keys = keys_;
         std::optional<Nanos> next = memory ? on_reading_(*memory) : std::nullopt;
         if (nodes::is_unavailable(reply.text)) next = kMemoryRetry;
         state_ = next ? State::reading : State::done;
@@ -72,6 +88,7 @@ class MemoryReader final : private nodes::QuestionEvents {
     nodes::RedisQuestions questions_;
     env::TimerOf<&MemoryReader::ask> alarm_{*this};
     State state_ = State::connecting;
+    std::int64_t keys_ = 0;
 };
 
 /// Keeps a reader on each primary of one node, also after a failover.

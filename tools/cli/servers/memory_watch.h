@@ -16,6 +16,7 @@ struct ServerMemory {
     std::string server;
     std::int64_t free = 0;  ///< The bytes below maxmemory. It is negative above it.
     bool evicts = false;
+    std::int64_t keys = 0;  ///< In all databases.
 };
 
 class MemoryWatch {
