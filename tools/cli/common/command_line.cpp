@@ -28,10 +28,10 @@ std::string refuse_empty(const std::string& value) { return value.empty() ? "no 
 
 /// Applies to the options of all verbs.
 void refuse_empty_values(CLI::App& verb) {
-    for (CLI::Option* option : verb.get_options()) {
-        const bool has_value = option->get_items_expected_max() > 0;
-        if (has_value && !option->get_positional()) option->check(refuse_empty);
-    }
+    const auto takes_value = [](CLI::Option* option) {
+        return option->get_items_expected_max() > 0 && !option->get_positional();
+    };
+    for (CLI::Option* option : verb.get_options(takes_value)) option->check(refuse_empty);
     for (CLI::App* each : verb.get_subcommands({})) refuse_empty_values(*each);
 }
 
