@@ -532,7 +532,8 @@ test('awaiting an election warns, because it does not wait for the lead', async 
 
 test('work that goes on after the release, and events that do not exist, warn', async () => {
   const cases = {
-    "await locks.using('a', () => [1, 2].map(async (n) => n))": /Promise\.all/,
+    "await locks.using('a', () => [1, 2].values().map(async (n) => n))": /lazy iterator/,
+    "await locks.using('a', () => [1, 2].map(async (n) => n))": /^$/,
     "await locks.once('a', 60_000, () => (function* () {})())": /returned a generator/,
     "locks.elect('a').on('leader', () => {})": /no event "leader"/,
     "locks.on('loss', () => {})": /no event "loss"/,
@@ -543,6 +544,63 @@ test('work that goes on after the release, and events that do not exist, warn', 
     const { stderr } = await run(`const locks = connect('memory:'); ${code}; await locks.close()`)
     assert.match(stderr, words, code)
   }
+})
+
+/** Ways to return the promise of `step()` without awaiting it. */
+const lists = {
+  array: (step) => [step()],
+  'after other items': (step) => [...Array(100).fill(null), step()],
+  'after a rejection': (step) => [Promise.reject(new Error('no mail server')), step()],
+  nested: (step) => [[], [[step()]]],
+  'in the value of a promise': (step) => [sleep(1).then(() => [step()])],
+  set: (step) => new Set([step()]),
+  map: (step) => new Map([['a', step()]]),
+  thenable: (step) => [{ then: (...reactions) => step().then(...reactions) }],
+  growing: (step) => {
+    const list = [sleep(1).then(() => { list.push(step()) })]
+    return list
+  },
+  cyclic: (step) => {
+    const list = [step()]
+    list.push(list)
+    return list
+  },
+}
+
+test('using() and once() keep the lock for a list of promises, and fail with it', async () => {
+  const failsUnder = async (call, list, kind) => {
+    let held
+    await assert.rejects(call((lock) => list(async () => {
+      await sleep(10)
+      held = lock.held
+      throw new Error('no mail server')
+    })), /no mail server/, kind)
+    assert.equal(held, true, kind)
+  }
+  for (const [kind, list] of Object.entries(lists)) {
+    await failsUnder((work) => locks.using('list', { wait: 20_000 }, work), list, kind)
+    await failsUnder((job) => locks.once('list job', 60_000, job), list, kind)
+  }
+  await failsUnder((job) => locks.once('list job', 60_000, job), (step) => [{ sent: step() }], 'object')
+  assert((await locks.once('list job', 60_000, (lock) => [sleep(1, lock)])).ran)
+  assert(!(await locks.once('list job', 60_000, assert.fail)).ran)
+})
+
+test('using() returns its list, runs a query in it once, and leaves a promise in an object alone', async () => {
+  let runs = 0
+  const list = [sleep(1, 'a'), { then: (resolve) => resolve(++runs) }, { later: new Promise(() => {}) }]
+  assert.equal(await locks.using('returned list', () => list), list)
+  assert.deepEqual((await Promise.all(list)).slice(0, 2), ['a', 1])
+})
+
+test('a list of promises from a listener keeps the lock of its term', async () => {
+  const { promise, resolve } = Promise.withResolvers()
+  const election = locks.elect('listed').on('elected', () => [promise])
+  await once(election, 'elected')
+  await election.resign()
+  assert((await locks.inspect('listed')).holder)
+  resolve()
+  await gone('listed')
 })
 
 test('a listener that comes late still finds out that the process leads', async () => {
