@@ -1,6 +1,7 @@
 """Every call that runs a function of the user notices work that the function has left unfinished."""
 
 import asyncio
+import collections
 import contextlib
 import inspect
 import itertools
@@ -78,8 +79,6 @@ STARTED = {
     "coroutine and generator": lambda: [coroutine(), generator()],
     "generator": lambda: advanced(generator(), 1),
     "async generator": lambda: advanced(async_generator(), 1),
-    "tasks": lambda: {asyncio.ensure_future(asyncio.sleep(3600))},
-    "keys": lambda: {Future(): "item"},
     "coroutine under a finished key": lambda: {done(Future()): coroutine()},
     "many coroutines and a value": lambda: [*(coroutine() for _ in range(100)), 1],
     "one of several": lambda: (200, generator()),
@@ -88,7 +87,7 @@ FINISHED = {
     "none": lambda: None,
     "empty": list,
     "long list, whose end is not read": lambda: [*range(100), generator()],
-    "long dict, whose end is not read": lambda: {**dict.fromkeys(range(100)), Future(): generator()},
+    "long dict, whose end is not read": lambda: {**dict.fromkeys(range(100)), "rows": generator()},
     "other awaitable": Query,
     "other awaitables": lambda: [Query()],
     "data": lambda: {"rows": [1, 2], "more": iter([3])},
@@ -117,7 +116,7 @@ def outcomes(locks):
 
 
 @each_of({**NOT_STARTED, **{f"started {kind}": make for kind, make in STARTED.items()},
-          "future": Future, "task": lambda: asyncio.ensure_future(coroutine())})
+          "future": Future, "keys": lambda: {Future(): "item"}})
 def test_a_decorated_coroutine_function_warns_and_returns_its_result(locks, said, make):
     async def main():
         assert await locks.locked("a")(as_async(lambda: made.append(make()) or made[0]))() is made[0]
@@ -200,6 +199,105 @@ def test_unfinished_work_raises_if_warnings_are_errors_but_the_run_counts(locks,
 def test_the_pending_future_of_a_plain_function_raises_if_warnings_are_errors(locks):
     with pytest.raises(RuntimeWarning, match="the lock is released before the returned future is done"):
         locks.locked("a")(Future)()
+
+
+def cyclic(item):
+    its = [item]
+    its.append(its)
+    return its
+
+
+SHAPES = {
+    "alone": lambda item: item,
+    "list": lambda item: [item],
+    "after other items": lambda item: [*[None] * 100, item],
+    "nested": lambda item: [[], ({item},)],
+    "key": lambda item: {item: "label"},
+    "value": lambda item: {"label": item},
+    "view": lambda item: {"label": item}.values(),
+    "deque": lambda item: collections.deque([item]),
+    "subclass": lambda item: collections.defaultdict(list, label=[item]),
+    "cyclic": cyclic,
+}
+CALLS = {
+    "job": lambda locks, make: locks.aonce("job", 60, make),
+    "async job": lambda locks, make: locks.aonce("job", 60, as_async(make)),
+    "decorator": lambda locks, make: locks.locked("job")(as_async(make))(),
+}
+each_call = pytest.mark.parametrize("call", CALLS.values(), ids=list(CALLS))
+
+
+@each_call
+@each_of({**SHAPES, "result of a task": lambda item: [asyncio.create_task(asyncio.sleep(0, [item]))],
+          "after a failure": lambda item: [asyncio.create_task(as_async(lambda: 1 / 0)()), item]})
+def test_returned_tasks_run_under_the_lock_and_fail_the_call(locks, call, make):
+    async def step():
+        await asyncio.sleep(0.01)
+        holders.append((await locks.ainspect("job")).holder)
+        raise ZeroDivisionError
+
+    holders = []
+    with pytest.raises(ZeroDivisionError):
+        asyncio.run(call(locks, lambda: make(asyncio.create_task(step()))))
+    assert len(holders) == 1 and holders[0] and "succeeded" not in outcomes(locks)
+
+
+def test_tasks_that_succeed_count_and_are_returned(locks):
+    def make():
+        return [asyncio.create_task(asyncio.sleep(0.01, "sent")), asyncio.get_running_loop().run_in_executor(None, int)]
+
+    assert [each.result() for each in asyncio.run(CALLS["decorator"](locks, make))] == ["sent", 0]
+    assert asyncio.run(locks.aonce("job", 60, make)).ran and outcomes(locks) == ["succeeded"]
+
+
+@each_call
+def test_a_cancellation_keeps_the_lock_until_the_tasks_have_ended(locks, call):
+    async def step(began):
+        try:
+            began.set()
+            await asyncio.sleep(3600)
+        finally:
+            await asyncio.sleep(0.01)
+            holders.append((await locks.ainspect("job")).holder)
+
+    async def main():
+        began = asyncio.Event()
+        caller = asyncio.create_task(call(locks, lambda: [asyncio.create_task(step(began))]))
+        await began.wait()
+        caller.cancel()
+        await asyncio.wait([caller])
+        assert caller.cancelled() and holders[0]
+
+    holders = []
+    asyncio.run(main())
+    assert "succeeded" not in outcomes(locks)
+
+
+def test_a_failed_task_fails_a_run_whose_future_succeeds_later(locks):
+    future = Future()
+    with pytest.raises(ZeroDivisionError):
+        asyncio.run(locks.aonce("job", 60, lambda: [future, asyncio.create_task(as_async(lambda: 1 / 0)())]))
+    assert outcomes(locks) == ["running"]
+    future.set_result(None)
+    assert outcomes(locks) == ["failed"]
+
+
+@each_of(SHAPES)
+def test_a_job_fails_with_a_future_in_any_collection(locks, make):
+    with ThreadPoolExecutor(1) as pool, pytest.raises(ZeroDivisionError):
+        locks.once("job", 60, lambda: make(pool.submit(divmod, 1, 0)))
+    assert outcomes(locks) == ["failed"]
+
+
+def test_once_refuses_tasks_and_does_not_let_them_run(locks):
+    async def main():
+        with pytest.raises(TypeError, match="aonce"):
+            locks.once("job", 60, lambda: [asyncio.create_task(as_async(lambda: ran.append(1))())])
+        await asyncio.sleep(0)
+
+    ran = []
+    asyncio.run(main())
+    assert not ran and outcomes(locks) == ["failed"]
 
 
 def test_another_thread_may_change_the_result(locks, monkeypatch):

@@ -12,6 +12,8 @@ from typing import Any, Callable, NamedTuple
 from . import _c, _nesting, _pools
 from ._connection import Connection
 from ._errors import Contended, check
+from ._exit import running_loop
+from ._futures import await_tasks, tasks_in
 from ._lock import CancelOnLoss, Lock, Time, ms, text, typed
 from ._log import logger
 from ._mistakes import check_runs_when_called, own_lock_message, warn_caller
@@ -97,6 +99,12 @@ def _call(function: Callable[..., object], lock: Lock) -> object:
     return function()
 
 
+def _refuse_tasks(result: object) -> None:
+    """once() blocks their loop. They would start after the release, and again in the next run."""
+    if running_loop() is not None and [each for each in tasks_in(result) if each.cancel()]:
+        raise TypeError("the function returned tasks, which once() cannot await: use aonce()")
+
+
 def _counts(unfinished: Unfinished | None) -> bool:
     """False if the job never started. If a part of it may have run, a failure would repeat that part."""
     return unfinished is None or unfinished.started
@@ -145,6 +153,7 @@ class Job:
         work = _pools.Work(None)
         try:
             self._result = _call(self._function, self._begin(turn))
+            _refuse_tasks(self._result)
             work = _pools.Work(self._result)
             if work.may_need_this_thread() and work.stalls():
                 return self._leave_running(turn, work)
@@ -167,7 +176,13 @@ class Job:
             if isinstance(result, Awaitable):
                 result, self._advice = await result, None
             self._result = await result if asyncio.isfuture(result) else result
-            work = _pools.Work(result)
+            results: list[object] = [self._result]
+            try:
+                await await_tasks(results)
+            except BaseException:
+                (work := _pools.Work(results)).fail()
+                raise
+            work = _pools.Work(results)
             if work.may_need_this_thread() and await asyncio.to_thread(work.stalls):
                 watch.end(None)
                 return self._leave_running(turn, work)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, cast
 from . import _c
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut
+from ._futures import await_tasks, tasks_in
 from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
 from ._log import warn
@@ -25,7 +26,7 @@ from ._mistakes import (
     warn_if_registered,
 )
 from ._owner import Receiver, current_task
-from ._results import check_result
+from ._results import MAX_ITEMS, check_result
 
 _entering = threading.local()
 
@@ -366,7 +367,11 @@ class Decorator:
         @functools.wraps(function)
         async def in_asyncio(*arguments: Any, **keywords: Any) -> Any:
             async with start(arguments, keywords):
-                return checked(await function(*arguments, **keywords), None)
+                result = await function(*arguments, **keywords)
+                # Tasks that have all ended are data, such as the result of asyncio.wait().
+                if not all(each.done() for each in tasks_in(result, MAX_ITEMS)):
+                    await await_tasks([result])
+                return checked(result, None)
 
         @functools.wraps(function)
         def blocking(*arguments: Any, **keywords: Any) -> Any:

@@ -8,6 +8,7 @@ from queue import SimpleQueue
 from typing import Any, Callable
 
 from . import _system
+from ._futures import futures_in
 
 _STALL_SECONDS = 1
 _QUEUE_DEPTH = 4  # A queue may have a list, which has items, whose attributes may be in a dict.
@@ -35,8 +36,13 @@ class Work:
     """The futures in the result of a job's function."""
 
     def __init__(self, result: object) -> None:
-        results = result if isinstance(result, (list, tuple, set)) else [result]
-        self.futures: list[Future[Any]] = [each for each in results if isinstance(each, Future)]
+        self.futures: list[Future[Any]] = futures_in(result, Future)
+
+    def fail(self) -> None:
+        """Another part of the job has failed, so wait() must raise whatever the futures do."""
+        failed: Future[Any] = Future()
+        failed.set_exception(RuntimeError("a task of the job has failed or was cancelled"))
+        self.futures.append(failed)
 
     def done(self) -> bool:
         return all(each.done() for each in self.futures)
