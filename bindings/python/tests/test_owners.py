@@ -3,6 +3,7 @@
 import asyncio
 import contextlib
 import contextvars
+import gc
 import queue
 import signal
 import sys
@@ -350,6 +351,63 @@ def test_a_mutex_that_a_task_has_received_from_a_thread_stays_held(locks, name, 
         assert locks.lock(name).locked()
 
     asyncio.run(main())
+
+
+def test_a_mutex_that_a_thread_acquires_for_a_working_task_stays_held(monkeypatch):
+    async def in_a_group(acquire):
+        async with asyncio.TaskGroup() as group:
+            got = group.create_task(asyncio.to_thread(acquire()))
+            await asyncio.sleep(0.01)
+        return got.result()
+
+    async def shielded(acquire):
+        got = asyncio.create_task(anyio.to_thread.run_sync(acquire()))
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(asyncio.shield(got), 0.01)
+        timed_out.release()
+        return await got
+
+    async def with_anyio(acquire):
+        return await anyio.to_thread.run_sync(acquire(), abandon_on_cancel=True)
+
+    async def read_after_a_timeout(acquire):
+        got = pool.submit(acquire())
+        while not got.running():
+            await asyncio.sleep(0.01)
+        with pytest.raises(TimeoutError):
+            await asyncio.wait_for(asyncio.wrap_future(got), 0.01)
+        timed_out.release()
+        while not got.done():
+            await asyncio.sleep(0.01)
+        return got.result()
+
+    async def on_a_thread_that_ends(acquire):
+        with ThreadPoolExecutor() as own:
+            return await asyncio.get_running_loop().run_in_executor(own, acquire())
+
+    async def made_on_a_thread_that_ends(acquire):
+        return await on_a_thread_that_ends(lambda: lambda: acquire()())
+
+    async def main():
+        primaries = [await locks.acquire(name) for name in ways]
+        standbys = asyncio.gather(*(way(lambda name=name: locks.lock(name).acquire) for name, way in ways.items()))
+        for _ in range(2):
+            await timed_out.acquire()
+        await asyncio.sleep(0.1)
+        for each in primaries:
+            await each.arelease()
+        assert all(await standbys)
+        for _ in range(2):  # Each of these releases shows that the package has looked for abandoned locks.
+            gc.collect()
+            await asyncio.to_thread(in_new_thread, lambda: locks.lock("abandoned").acquire())
+            await asyncio.to_thread(wait_until_free, locks, "abandoned")
+        assert [name for name in ways if not (await locks.ainspect(name)).holder] == []
+
+    monkeypatch.setattr(quorumlock._holds, "_SWEEP_SECONDS", 0.02)
+    ways = (in_a_group, shielded, with_anyio, read_after_a_timeout, on_a_thread_that_ends, made_on_a_thread_that_ends)
+    ways, timed_out = {each.__name__: each for each in ways}, asyncio.Semaphore(0)
+    with quorumlock.connect("memory:") as locks, ThreadPoolExecutor() as pool:
+        asyncio.run(main())
 
 
 def test_a_cancelled_future_fails_the_run(locks, name):

@@ -10,7 +10,8 @@ from . import _c
 from ._connection import Connection
 from ._lock import CancelOnLoss, Lock
 from ._log import is_uwsgi_master, warn
-from ._owner import Owner, Receiver
+from ._owner import Owner
+from ._receiver import Receiver
 
 if TYPE_CHECKING:
     Block = weakref.ref[Any]
@@ -40,6 +41,12 @@ class Hold(Owner):
 
     def has_block(self) -> bool:
         return self.block is not None or self.watch is not None
+
+    def is_abandoned(self) -> bool:
+        """A thread that has acquired for a task may end long before the work does."""
+        if self.receiver is None:
+            return self.runner_has_ended()
+        return self.receiver.has_given_up() or (self.runner_has_ended() and not self.receiver.may_work())
 
     def block_was_left(self) -> bool:
         return self.block is not None and self.block() is None
@@ -134,13 +141,14 @@ class Holds:
                 if hold.suspended:
                     continue
                 disowned = hold.disowned
-            ended = hold.runner_has_ended() or (hold.receiver is not None and hold.receiver.has_left)
+            abandoned = hold.is_abandoned()
+            ended = abandoned or hold.runner_has_ended()
             has_mutex = hold.mutex() is not None
             if disowned and not has_mutex:
                 self.end(hold)
-            elif ended and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
+            elif abandoned and not has_mutex and _c.table_count(hold.table, *hold.key) > 1:
                 self.end(hold)
-            elif ended and not has_mutex:
+            elif abandoned and not has_mutex:
                 _report(hold, "nothing refers to the mutex, so the lock is released")
                 hold.lock._table = hold.table  # The program may have kept the Lock.
                 self.forget(hold)

@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any, Callable, NoReturn, cast
 from . import _c
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut
+from ._exit import running_loop
 from ._futures import await_tasks, tasks_in
 from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
@@ -25,7 +26,7 @@ from ._mistakes import (
     warn_if_discarded,
     warn_if_registered,
 )
-from ._owner import Receiver, current_task
+from ._receiver import Receiver
 from ._results import MAX_ITEMS, check_result
 
 _entering = threading.local()
@@ -87,7 +88,7 @@ class Mutex(_c.Unique):
         self.name = name
         self._reentrant, self._start, self._connect = reentrant, start, connect
         self._used = False
-        self._maker = current_task()
+        self._made_in = None if (loop := running_loop()) is None else weakref.ref(loop)
         self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
@@ -196,12 +197,10 @@ class Mutex(_c.Unique):
             return self._enter_again(outer, block)
         (start, table), hold = self._first(wait), None
         try:
-            receiver = None if block is not None else Receiver.of(self._maker)
             lock = start._get(self._deadlock_warning() if wait is None else None).__enter__()
             holds_of(lock._connection).add(hold := Hold(lock, table, self, block))
-            if receiver is not None:
-                hold.receiver = receiver
-                receiver.on_granted()
+            if block is None:
+                hold.receiver = Receiver.of_this_thread(self._made_in)
         except BaseException:  # It may be that of a signal handler.
             if hold is not None:
                 holds_of(hold.lock._connection).forget(hold)

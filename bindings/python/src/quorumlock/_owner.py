@@ -4,7 +4,7 @@ import asyncio
 import contextvars
 import threading
 import weakref
-from typing import Any, Callable
+from typing import Any
 
 from . import _green
 from ._exit import running_loop
@@ -18,56 +18,6 @@ def _runner() -> Any:
     """The task, greenlet or thread that is running."""
     task = None if (loop := running_loop()) is None else asyncio.current_task(loop)
     return task or _green.current() or threading.current_thread()
-
-
-def current_task() -> weakref.ref[asyncio.Task[Any]] | None:
-    runner = _runner()
-    return weakref.ref(runner) if isinstance(runner, asyncio.Task) else None
-
-
-class Receiver:
-    """A task that lets another thread acquire for it, as with asyncio.to_thread(). A timeout ends
-    the task's wait, but not the thread's."""
-
-    def __init__(self, task: asyncio.Task[Any]) -> None:
-        self.has_left = False
-        self._task, self._loop = weakref.ref(task), task.get_loop()
-        self._awaited: object = None
-        self._ran_at_grant = self._was_waiting = False
-        self._in_loop(self._note)
-
-    @staticmethod
-    def of(reference: weakref.ref[asyncio.Task[Any]] | None) -> Receiver | None:
-        task = None if reference is None else reference()
-        on_other_thread = task is not None and not task.done() and not isinstance(_runner(), asyncio.Task)
-        return Receiver(task) if task is not None and on_other_thread else None
-
-    def on_granted(self) -> None:
-        running = asyncio.current_task(self._loop)
-        self._ran_at_grant = running is not None and running is self._task()
-        self._in_loop(self._compare)
-
-    def _in_loop(self, function: Callable[[], None]) -> None:
-        try:
-            self._loop.call_soon_threadsafe(function)
-        except RuntimeError:  # The loop is closed.
-            self.has_left = True
-
-    def _now_awaited(self) -> object:
-        task = self._task()
-        awaited: object = None if task is None else task.get_coro()
-        while hasattr(awaited, "cr_await"):
-            awaited = awaited.cr_await  # pyright: ignore[reportAttributeAccessIssue, reportOptionalMemberAccess]
-        return awaited
-
-    def _note(self) -> None:
-        # A task that was still running at the grant can take the result without yielding, and end before this call.
-        self._was_waiting = not self._ran_at_grant
-        self._awaited = self._now_awaited()
-
-    def _compare(self) -> None:
-        awaited, self._awaited = self._awaited, None
-        self.has_left = self._was_waiting and (awaited is None or awaited is not self._now_awaited())
 
 
 class _Stamp:
