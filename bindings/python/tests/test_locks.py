@@ -122,7 +122,8 @@ def test_max_hold_ends_the_renewal(locks, name):
 
 def test_acquire_alone_warns(locks, name):
     with pytest.warns(RuntimeWarning, match="did not acquire"):
-        locks.acquire(name)
+        unused = locks.acquire(name)
+        del unused
         gc.collect()
 
 
@@ -393,6 +394,9 @@ def interrupt():
 @pytest.mark.filterwarnings("ignore:the lock .* was released at once")
 def test_an_exception_from_a_signal_handler_leaves_no_lock(interrupt, name):
     """Also where the lock is deleted."""
+    def acquire():
+        return locks.acquire(name, wait=5).get()
+
     locks = quorumlock.connect("memory:")
     # Starts the thread for the log. CPython may print a KeyError if Thread.start() is interrupted.
     locks.acquire(name).get().release()
@@ -400,7 +404,7 @@ def test_an_exception_from_a_signal_handler_leaves_no_lock(interrupt, name):
         with pytest.raises(InterruptedError):
             interrupt(0.0005 + i * 1e-6)
             for _ in range(10000):
-                locks.acquire(name, wait=5).get()
+                acquire()
         locks.acquire(name, wait=5).get().release()
 
 

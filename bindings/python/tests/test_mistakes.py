@@ -3,12 +3,14 @@
 import asyncio
 import concurrent.futures
 import contextlib
+import functools
 import math
 import pickle
 import sys
 import threading
 import types
 from datetime import timedelta
+from unittest import mock
 from urllib.parse import urlparse
 
 import pytest
@@ -22,49 +24,86 @@ def test_acquire_is_neither_true_nor_false(locks, name):
             pytest.fail("the lock is not held")
 
 
-def test_a_lock_that_nothing_keeps_warns(locks, name):
-    def wrapped():
-        return locks.try_acquire(name + " 1")
-
-    with pytest.warns(RuntimeWarning, match="released at once") as caught:
-        if locks.try_acquire(name):
-            assert len(caught) == 1
-        if wrapped():
-            assert len(caught) == 2
-        if locks.try_acquire(name + " 2") is not None:
-            assert len(caught) == 3
-        if locks.acquire(name + " 3").get():
-            assert len(caught) == 4
-    assert len(caught) == 4
-    assert {warning.filename for warning in caught} == {__file__}
+def run_line(locks, line):
+    """Compiles the line itself, because pytest would give the values in an `assert` a variable."""
+    names = {"locks": locks, "asyncio": asyncio, "functools": functools, "kept": [], "wrapped": lambda: locks.try_acquire("a")}
+    exec(f"async def main():\n    {line}", names)  # noqa: S102
+    asyncio.run(names["main"]())
+    return names["kept"]
 
 
-def test_a_lock_that_nothing_keeps_warns_in_asyncio(locks, name):
-    async def main():
-        await locks.acquire(name)
-        if await locks.acquire(name + " 1"):
-            pass
-        if await locks.atry_acquire(name + " 2"):
-            pass
-
-    with pytest.warns(RuntimeWarning, match="released at once") as caught:
-        asyncio.run(main())
-    assert len(caught) == 3
+@pytest.fixture
+def own_locks():
+    with quorumlock.connect("memory:") as locks:
+        yield locks
 
 
-def test_a_discarded_get_warns_once(locks, name):
-    with pytest.warns(RuntimeWarning, match="released at once") as caught:
-        for i in range(3):
-            locks.acquire(f"{name} {i}").get()
-    assert [warning.filename for warning in caught] == [__file__]
-
-
-def test_a_discarded_result_raises_every_time_if_warnings_are_errors(locks, name):
+@pytest.mark.parametrize("line", [
+    "if locks.try_acquire('a'): pass",
+    "if not locks.try_acquire('a', ttl=30): return",
+    "if locks.try_acquire(*['a']) is not None: pass",
+    "while locks.try_acquire('a') is None: pass",
+    "got = (locks\n.try_acquire('a') != None)",
+    "got = bool(locks.try_acquire('a'))",
+    "if all(locks.try_acquire(each) for each in 'a'): pass",
+    "if wrapped(): pass",
+    "if locks.acquire('a').get(): pass",
+    "if await locks.acquire('a'): pass",
+    "if await locks.atry_acquire('a'): pass",
+    "if await locks.atry_acquire('a') is None: return",
+    "locks.try_acquire('a')",
+    "locks.acquire('a').get()",
+    "await locks.acquire('a')",
+    "await locks.atry_acquire('a')",
+    "locks.acquire('a')",
+    "locks.adopt('text')",
+    "locks.lock('a')",
+    "if locks.rlock('a'): pass",
+])
+def test_a_lock_that_nothing_keeps_raises(own_locks, line):
     for _ in range(2):
-        with pytest.raises(RuntimeWarning, match="released at once") as _kept:
-            locks.acquire(name).get()
-        with locks.acquire(name, wait=20), pytest.raises(RuntimeWarning, match="nothing checks the result"):
-            locks.try_acquire(name)
+        with pytest.raises(TypeError, match="`with` block") as _kept:
+            run_line(own_locks, line)
+        assert own_locks.inspect("a").holder is None
+
+
+@pytest.mark.parametrize("line", [
+    "locks.try_acquire('a')",
+    "await locks.atry_acquire('a')",
+    "locks.lock('a').acquire(False)",
+    "locks.rlock('a').acquire(timeout=0.01)",
+])
+def test_a_refusal_that_nothing_checks_raises(own_locks, line):
+    with own_locks.acquire("a"):
+        with pytest.raises(TypeError, match="nothing checks"):
+            run_line(own_locks, line)
+        assert run_line(own_locks, f"if not {line}: kept.append('refused')") == ["refused"]
+        assert run_line(own_locks, "kept.append(await asyncio.create_task(locks.atry_acquire('a')))") == [None]
+
+
+@pytest.mark.parametrize("line", [
+    "if lock := locks.try_acquire('a'): kept.append(lock)",
+    "lock = wrapped()\n    if lock and bool(lock): kept.append(lock)",
+    "kept.append(locks.try_acquire('a') or None)",
+    "kept.extend(map(locks.try_acquire, 'a'))",
+    "kept.extend(filter(None, (locks.try_acquire(each) for each in 'a')))",
+    "exec('kept += [each for each in map(locks.try_acquire, names) if each]', {**globals(), 'names': 'a'})",
+    "kept.append(await asyncio.create_task(locks.atry_acquire('a')))",
+    "kept.append(await asyncio.wait_for(locks.acquire('a'), 30))",
+    "kept.append(hold := functools.cache(wrapped))\n    if hold(): hold()",
+    "kept.append(wrapped())\n    if kept[0]: pass",
+])
+def test_a_lock_that_something_keeps_does_not_raise(own_locks, line):
+    kept = run_line(own_locks, line)
+    assert kept and own_locks.inspect("a").holder
+
+
+def test_a_lock_that_is_dropped_in_another_way_warns(locks, name):
+    get = locks.acquire(name).get
+    with pytest.warns(RuntimeWarning, match="released at once") as caught:
+        get()
+        locks.try_acquire(name + " 2").held()
+    assert [warning.filename for warning in caught] == [__file__] * 2
 
 
 def test_a_lock_in_a_variable_does_not_warn(locks, name, recwarn):
@@ -134,13 +173,10 @@ def test_errors_show_no_password():
 
 def test_a_mutex_that_is_never_acquired_warns(locks, name):
     with pytest.warns(RuntimeWarning, match="did not acquire the lock") as caught:
-        locks.lock(name)
-        if locks.rlock(name):
-            assert len(caught) == 2
         lock = locks.lock(name, 10000)  # As in redlock-py.
         assert lock
         del lock
-    assert [warning.filename for warning in caught] == [__file__] * 3
+    assert [warning.filename for warning in caught] == [__file__]
 
 
 def test_an_optional_mutex_does_not_warn(locks, name, recwarn):
@@ -152,12 +188,11 @@ def test_an_optional_mutex_does_not_warn(locks, name, recwarn):
     assert not recwarn.list
 
 
-def test_a_refusal_that_nothing_checks_warns(locks, name):
+def test_a_refusal_that_another_function_may_check_warns_once(locks, name):
     with locks.acquire(name), pytest.warns(RuntimeWarning, match="nothing checks") as caught:
-        locks.try_acquire(name)
-        locks.lock(name).acquire(timeout=0.05)
-        assert not locks.try_acquire(name) and not locks.lock(name).acquire(False)
-    assert [warning.filename for warning in caught] == [__file__] * 2
+        for _ in range(2):
+            functools.partial(locks.try_acquire, name)()
+    assert [warning.filename for warning in caught] == [__file__]
 
 
 def test_waiting_for_your_own_mutex_warns(locks, name):
@@ -191,8 +226,9 @@ def test_a_decorator_notices_work_that_it_does_not_cover(locks, name):
         pass
 
     task.apply_async = task
-    with pytest.warns(RuntimeWarning, match="below @task"):
+    with pytest.raises(TypeError, match="below @task"):
         locks.locked(name)(task)
+    assert locks.locked(name, wait=30)(mock.Mock(return_value=7))() == 7
 
 
 def test_a_decorator_above_a_route_warns(locks, name):

@@ -487,5 +487,6 @@ def test_strict_refuses_to_leave_a_long_lock_alone():
 def test_warnings_follow_the_filters(locks, name):
     with warnings.catch_warnings(record=True) as caught:
         warnings.simplefilter("ignore")
-        locks.lock(name)
+        make = locks.lock
+        make(name)
     assert not caught

@@ -10,16 +10,18 @@ from numbers import Real
 from types import FrameType
 from typing import Any, Callable, NoReturn, SupportsIndex, cast
 
-from . import _c, _nesting
+from . import _bytecode, _c, _nesting
 from ._connection import Connection
 from ._errors import Closed, InvalidArgument, LockLost, NotHeld, check, error_of, make_error
 from ._exit import running_loop
 from ._mistakes import (
+    check_result_is_used,
     dropped_message,
+    drops_result,
     own_lock_message,
     question,
+    unkept_message,
     warn_caller,
-    warn_if_discarded,
     warn_if_loop_blocked,
     warn_if_slow,
 )
@@ -234,8 +236,20 @@ class Lock(_c.Unique):
         """The same as held()."""
         if not _c.held(self._lock):
             return False
-        self._warn_if_dropped(sys._getframe().f_back, whole_line=False)
+        if _bytecode.tests_temporary(sys.getrefcount(self), self, caller := sys._getframe().f_back):
+            self._refuse()
+        self._warn_if_dropped(caller, whole_line=False)
         return True
+
+    def _refuse(self) -> NoReturn:
+        self.release(wait=False)  # The traceback would keep it.
+        raise TypeError(unkept_message(self.name))
+
+    def _return_to(self, caller: FrameType | None, method: str) -> Lock:
+        """Raises if the caller of `method` would delete this object at once."""
+        if drops_result(caller, method):
+            self._refuse()
+        return self._warn_if_dropped(caller)
 
     def _warn_if_dropped(self, caller: FrameType | None, whole_line: bool = True) -> Lock:
         """Warns if the caller's current line or instruction deletes this object."""
@@ -410,12 +424,13 @@ class Acquire(_c.Unique):
     def get(self) -> Lock:
         """Blocks until you hold the lock, and returns it."""
         lock = self._get()
-        if caller := sys._getframe().f_back:
-            try:
-                warn_if_discarded(caller, dropped_message, lock.name)
-            except RuntimeWarning:  # Its traceback would keep the lock.
-                del lock
-                raise
+        if drops_result(caller := sys._getframe().f_back, "get"):
+            lock._refuse()
+        try:
+            check_result_is_used(caller, "get", dropped_message, lock.name)
+        except RuntimeWarning:  # Its traceback would keep the lock.
+            del lock
+            raise
         return lock
 
     def _get(self, if_slow: tuple[int, Callable[[], None]] | None = None) -> Lock:
@@ -446,9 +461,22 @@ class Acquire(_c.Unique):
             raise
         return name is not None
 
+    def _return_to(self, caller: FrameType | None, method: str) -> Acquire:
+        """Raises if the caller of `method` would never use this object."""
+        if drops_result(caller, method):
+            self.__class__ = Acquire  # pyright: ignore[reportAttributeAccessIssue]
+            raise TypeError(self._unused_message(method))
+        return self
+
+    def _unused_message(self, method: str) -> str:
+        return (
+            f"{method}({', '.join(map(repr, self._names))}) did not acquire the lock: "
+            "use it in a `with` block, or call get() on the result"
+        )
+
     def __await__(self) -> Generator[Any, None, Lock]:
         lock = yield from self._get_async().__await__()
-        return lock._warn_if_dropped(sys._getframe().f_back)
+        return lock._return_to(sys._getframe().f_back, "__await__")
 
     def __bool__(self) -> NoReturn:
         self.__class__ = Acquire  # pyright: ignore[reportAttributeAccessIssue]
@@ -485,9 +513,4 @@ class UnusedAcquire(Acquire):
 
     def __del__(self) -> None:
         call = "acquire" if self._handover is None else "adopt"
-        warnings.warn(
-            f"{call}({', '.join(map(repr, self._names))}) did not acquire the lock: "
-            "use it in a `with` block, or call get() on the result",
-            RuntimeWarning,
-            stacklevel=2,
-        )
+        warnings.warn(self._unused_message(call), RuntimeWarning, stacklevel=2)

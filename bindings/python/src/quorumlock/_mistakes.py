@@ -1,6 +1,5 @@
 """Notices code that looks right and would run without its lock."""
 
-import dis
 import inspect
 import linecache
 import re
@@ -8,10 +7,9 @@ import warnings
 from types import CodeType, FrameType, MethodType
 from typing import TYPE_CHECKING, Any, Callable
 
-from . import _c
+from . import _bytecode, _c
 from ._connection import Connection
 
-_POP_TOP = dis.opmap["POP_TOP"]
 # Decorators with which Flask, FastAPI and schedulers keep a function, and return it unchanged.
 _REGISTERS = re.compile(r"@\w[\w.]*\.(route|get|post|put|patch|delete|websocket|scheduled_job)\(")
 _reported: set[tuple[CodeType, int]] = set()
@@ -24,10 +22,17 @@ def dropped_message(name: str) -> str:
     )
 
 
+def unkept_message(name: str) -> str:
+    return (
+        f"nothing keeps the lock {name!r}, so your code would run without it: use it in a `with` block, "
+        "or assign it to a variable, as in `if lock := locks.try_acquire(name):`"
+    )
+
+
 def refused_message(name: str) -> str:
     return (
         f"another client holds the lock {name!r}, and nothing checks the result: "
-        "your code continues without the lock"
+        "your code would continue without the lock"
     )
 
 
@@ -72,17 +77,24 @@ def warn_if_slow(
         raise
 
 
-def warn_if_discarded(caller: FrameType, message: Callable[[str], str], name: str) -> None:
-    """Warns, once for each line, that `caller` ignores the result of the call that it is in."""
-    code, at = caller.f_code.co_code, caller.f_lasti + 2
-    while at < len(code) and code[at] == 0:  # The cache of the call.
-        at += 2
-    if at >= len(code) or code[at] != _POP_TOP or (caller.f_code, at) in _reported:
+def check_result_is_used(caller: FrameType | None, method: str, message: Callable[[str], str], name: str) -> None:
+    """Raises if `caller` discards the result of `method`. If another function is in between and may keep it,
+    this only warns, once for each line."""
+    if caller is None or not _bytecode.discards(caller) or (key := (caller.f_code, caller.f_lasti)) in _reported:
         return
+    if _bytecode.awaits(caller) or _bytecode.calls(caller, method):
+        raise TypeError(message(name))
     place = caller.f_code.co_filename, caller.f_lineno
     module = caller.f_globals.get("__name__", "<string>")
     warnings.warn_explicit(message(name), RuntimeWarning, *place, module)
-    _reported.add((caller.f_code, at))  # Not before: `-W error` raises every time.
+    _reported.add(key)  # Not before: `-W error` raises every time.
+
+
+def drops_result(caller: FrameType | None, method: str) -> bool:
+    """True if it is certain that nothing will keep the result of `method`."""
+    if caller is None or not (_bytecode.discards(caller) or _bytecode.only_tests_for_none(caller)):
+        return False
+    return _bytecode.awaits(caller) or _bytecode.calls(caller, method)
 
 
 def check_runs_when_called(function: object) -> None:
@@ -95,10 +107,10 @@ def check_runs_when_called(function: object) -> None:
         raise TypeError("a generator would run after the release: acquire the lock inside it")
 
 
-def warn_if_registered(function: object) -> None:
+def check_not_registered(function: object) -> None:
     """For @locked above a decorator that has already handed the bare function to a framework."""
-    if hasattr(function, "apply_async"):
-        warn_caller("a worker runs this task without the lock: put @locked below @task")
+    if "apply_async" in dir(function):  # hasattr() is true for a Mock.
+        raise TypeError("a worker would run this task without the lock: put @locked below @task")
     if not inspect.isfunction(function):
         return
     code, below = function.__code__, False

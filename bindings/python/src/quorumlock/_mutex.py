@@ -9,7 +9,7 @@ import weakref
 from inspect import iscoroutinefunction
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, cast
 
-from . import _c
+from . import _bytecode, _c
 from ._connection import Connection
 from ._errors import Contended, InvalidArgument, LockLost, NotHeld, TimedOut
 from ._exit import running_loop
@@ -18,13 +18,13 @@ from ._holds import Hold, holds_of
 from ._lock import Acquire, CancelOnLoss, Lock, Time, aend_block, end_block, text, typed
 from ._log import warn
 from ._mistakes import (
+    check_not_registered,
+    check_result_is_used,
     check_runs_when_called,
     question,
     refused_message,
     unused_mutex_message,
     warn_caller,
-    warn_if_discarded,
-    warn_if_registered,
 )
 from ._receiver import Receiver
 from ._results import MAX_ITEMS, check_result
@@ -95,15 +95,14 @@ class Mutex(_c.Unique):
         """Returns True when you hold the lock, or False if you have not got it after `timeout`
         (-1: no limit). It never gives up early, and may take 10 ms longer. False can also mean that
         the servers have not replied yet, so use blocking=False instead of a timeout near one round
-        trip. Raises NoQuorum if too few servers reply."""
+        trip. Raises NoQuorum if too few servers reply, and TypeError instead of a False that you discard."""
         if not typed("blocking", blocking, bool, int) and timeout != -1:
             raise InvalidArgument("can't specify a timeout for a non-blocking call")
         wait = 0 if not blocking else None if timeout == -1 else timeout
         try:
             self._take(wait, None)
         except (Contended, TimedOut):
-            if caller := sys._getframe().f_back:
-                warn_if_discarded(caller, refused_message, self.name)
+            check_result_is_used(sys._getframe().f_back, "acquire", refused_message, self.name)
             return False
         return True
 
@@ -147,6 +146,8 @@ class Mutex(_c.Unique):
 
     def __bool__(self) -> bool:
         """True, as a threading.Lock is. In redlock-py, `if dlm.lock(name, ttl):` has the lock."""
+        if not self._used and _bytecode.tests_temporary(sys.getrefcount(self), self, sys._getframe().f_back):
+            raise TypeError(unused_mutex_message(self.name))
         if not self._used and self._reminder is None:
             self._reminder = _Reminder(self.name)
         return True
@@ -349,7 +350,7 @@ class Decorator:
         if more or keywords or (callable(self._name) and not callable(function)):
             raise TypeError('locked() needs the name of the lock: @locks.locked("orders")')
         check_runs_when_called(function)
-        warn_if_registered(function)
+        check_not_registered(function)
         return self._wrap(cast(F, function))
 
     def _wrap[F: Callable[..., Any]](self, function: F) -> F:

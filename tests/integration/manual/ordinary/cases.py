@@ -30,7 +30,7 @@ def case_a_request_acquires_and_a_worker_releases():
     in_a_thread(mutex.acquire)
     assert stays_held("import")
     mutex.release()
-    assert others.try_acquire("import")
+    assert others.inspect("import").holder is None
 
 
 def case_a_service_acquires_in_start_and_releases_in_stop():
@@ -55,7 +55,7 @@ def case_an_rlock_spans_the_jobs_of_one_thread():
         assert pool.submit(mutex.acquire, timeout=20).result()
         for _ in range(2):
             pool.submit(mutex.release).result()
-    assert others.try_acquire("session")
+    assert others.inspect("session").holder is None
 
 
 def case_a_job_queues_work_on_its_own_pool():
