@@ -12,15 +12,15 @@ from multiprocessing import parent_process
 from multiprocessing.util import Finalize, register_after_fork
 from typing import Callable
 
-from . import _c, _exit, _green, _system
+from . import _c, _exit, _green, _system, _threads
 from ._errors import check, make_error
 from ._log import EventLog
 from ._passwords import Passwords, Provider
 
 _connections: weakref.WeakSet[Connection] = weakref.WeakSet()
 
-# Python runs a signal's handler only after our call has returned. uWSGI's handlers run at once.
-if "uwsgi" not in sys.modules:
+# Python runs a signal's handler only after our call has returned. Those of uWSGI and Apache run at once.
+if "uwsgi" not in sys.modules and "mod_wsgi" not in sys.modules:
     _c.trust_signal_handlers()
 
 
@@ -28,7 +28,10 @@ if "uwsgi" not in sys.modules:
 def _close_all() -> None:
     """Daemon threads and other exit functions may still work under a lock, so the locks are
     released when the interpreter has stopped. uWSGI may exit without that step."""
+    _threads.park_deleted()
     _close_each(_c.close_for_host if "uwsgi" not in sys.modules and _c.close_all_at_end() else _c.close_now)
+    if not _threads.end_all():
+        _threads.flush_files()
 
 
 def _close_each(close: Callable[[_c.Service], _c.Ticket]) -> None:
@@ -96,6 +99,16 @@ class Connection:
         except BaseException:
             ticket.free()
             raise
+
+    def wait_on(self, thread: _threads.Daemon, ticket: _c.Ticket) -> bool:
+        """wait() for a thread of the package. Returns False if that must end."""
+        if not ticket:
+            raise MemoryError
+        if self._passwords is not None:
+            self._passwords.serve_until(ticket, thread.ending)
+        if goes_on := thread.wait(ticket) and not _exit.exiting:
+            self.log.flush()
+        return goes_on
 
     async def wait_async(self, ticket: _c.Ticket) -> None:
         """Waits in the running event loop until the operation is done."""

@@ -4,12 +4,13 @@ import os
 import threading
 import time
 import warnings
+from functools import partial
 from inspect import iscoroutinefunction
 from typing import Callable
 
-from . import _c, _system
+from . import _c, _exit, _system, _threads
 from ._connection import Connection
-from ._errors import Closed
+from ._errors import Closed, check
 from ._lock import Time, ms, text
 from ._log import logger, warn
 from ._mistakes import check_runs_when_called, question
@@ -45,6 +46,7 @@ class Election(_c.Unique):
         self._ended = False
         self._left: list[tuple[object, object]] = []  # Functions of the last term, and their unfinished results.
         self._warned_process = 0
+        self._thread: threading.Thread | None = None
         self._block_thread: int | None = None  # It does the leader's work in a `with` block.
         # The program finds out whether it leads.
         self._heeded = on_elected is not None or on_term is not None
@@ -53,8 +55,9 @@ class Election(_c.Unique):
         if not self._election:
             raise MemoryError
         connection.log.follow()
-        self._thread = threading.Thread(target=self._run, name="quorumlock-election", daemon=True)
-        self._thread.start()
+        if not _threads.start("quorumlock-election", self._run):
+            self._release()
+            raise RuntimeError("cannot start the thread of an election: the interpreter is exiting, or allows no more daemon threads")
 
     @question
     def leads(self) -> bool:
@@ -141,19 +144,23 @@ class Election(_c.Unique):
         with self._changed:
             self._changed.notify_all()
 
-    def _run(self) -> None:
+    def _run(self, thread: _threads.Daemon) -> None:
+        self._thread = threading.current_thread()
         try:
-            while not self._ended and self._follow():
+            while not self._ended and self._follow(thread):
                 pass
         finally:  # Also after sys.exit() in a function, which ends only this thread.
             self.resign()
-            if not _c.inherited(self._connection.service):
+            # If the process stops, other threads may still be in a leader's step. The exit releases the lock.
+            if not (_c.inherited(self._connection.service) or thread.ending.is_set() or _exit.exiting):
                 self._release()
 
-    def _follow(self) -> bool:
+    def _follow(self, thread: _threads.Daemon) -> bool:
         """Handles one event. Returns False if the election has ended."""
         try:
-            self._connection.get(_c.await_election(self._election))
+            if not self._connection.wait_on(thread, news := _c.await_election(self._election)):
+                return False
+            check(news)
             event = _c.next_election_event(self._election, term := _c.c_uint64())
             self._call(event, term.value)
             if event == _c.TERM_LOST:
@@ -195,8 +202,8 @@ class Election(_c.Unique):
 
     def _lead(self, term: int, stop: threading.Event) -> None:
         returned = threading.Event()
-        watch = (_c.await_election(self._election), stop, returned)
-        threading.Thread(target=self._watch, args=watch, name="quorumlock-term", daemon=True).start()
+        if not _threads.start("quorumlock-term", partial(self._watch, _c.await_election(self._election), stop, returned)):
+            raise RuntimeError("cannot start the thread that watches the term")
         try:
             if self._on_elected is not None:
                 self._check(self._on_elected, self._on_elected(term), leads=True)
@@ -213,11 +220,11 @@ class Election(_c.Unique):
         elif work and leads:
             self._left.append((function, result))
 
-    def _watch(self, end: _c.Ticket, stop: threading.Event, returned: threading.Event) -> None:
+    def _watch(self, end: _c.Ticket, stop: threading.Event, returned: threading.Event, thread: _threads.Daemon) -> None:
         """The election's thread may be busy with the leader's loop."""
-        self._connection.wait(end)
+        goes_on = self._connection.wait_on(thread, end)
         stop.set()
-        if _c.result(end) == _c.OK and not returned.wait(1):
+        if goes_on and _c.result(end) == _c.OK and not returned.wait(1):
             warn(
                 self.name,
                 f"this process no longer leads {self.name!r}, but on_elected or on_term is still "

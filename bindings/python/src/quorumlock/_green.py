@@ -48,6 +48,14 @@ def current() -> object:
     return None if running is None or running.parent is None else running
 
 
+class Killed(BaseException):
+    """What kill() raises in a greenlet."""
+
+
+def kill(greenlet: object) -> None:
+    sys.modules["eventlet" if _in_eventlet() else "gevent"].kill(greenlet, Killed)
+
+
 def _gevent_hub() -> Any:
     """Also without monkey patching. A thread without a hub has no other greenlet to run."""
     get_hub = getattr(sys.modules.get("gevent.hub"), "_get_hub", None)

@@ -1,12 +1,10 @@
 """Who holds each Mutex of this process, and what happens when that owner ends."""
 
-import _thread
 import threading
-import time
 import weakref
 from typing import TYPE_CHECKING, Any
 
-from . import _c
+from . import _c, _exit, _threads
 from ._connection import Connection
 from ._lock import CancelOnLoss, Lock
 from ._log import is_uwsgi_master, warn
@@ -70,8 +68,8 @@ class Holds:
     def add(self, hold: Hold) -> None:
         with self._mutex:
             self._by_name.setdefault(hold.lock.name, []).append(hold)
-            if not self._sweeping and not is_uwsgi_master():
-                self._start_sweeper()
+            if not self._sweeping and _threads.END_IS_ANNOUNCED and not (is_uwsgi_master() or _exit.exiting):
+                self._sweeping = _threads.start(None, self._sweep)
 
     def end(self, hold: Hold) -> _c.Ticket | None:
         """Returns the verdict, or None if another thread has just ended this hold."""
@@ -115,16 +113,8 @@ class Holds:
                 hold.table, hold.disowned = table, False
             self._by_name[name] = sorted(self._by_name.get(name, []), key=lambda each: each in suspended)
 
-    def _start_sweeper(self) -> None:
-        try:  # Thread.start() breaks if a signal handler raises in it.
-            _thread.start_new_thread(self._sweep, ())
-        except RuntimeError:  # The interpreter exits, or has no thread left.
-            return
-        self._sweeping = True
-
-    def _sweep(self) -> None:
-        while True:
-            time.sleep(_SWEEP_SECONDS)
+    def _sweep(self, thread: _threads.Daemon) -> None:
+        while not thread.ending.wait(_SWEEP_SECONDS):
             with self._mutex:
                 names = list(self._by_name)
                 if not names:

@@ -4,9 +4,10 @@ import logging
 import sys
 import threading
 import weakref
-from typing import Any, Callable
+from functools import partial
+from typing import Callable
 
-from . import _c, _green
+from . import _c, _exit, _threads
 
 logger = logging.getLogger("quorumlock")
 _LEVELS = (logging.DEBUG, logging.INFO, logging.WARNING, logging.ERROR)
@@ -35,31 +36,22 @@ class Pump:
             return
         self._followed = True
         try:
-            self._followed = self._spawn(Pump._run, weakref.ref(self))
+            self._followed = _threads.start(self.thread_name, partial(Pump._run, weakref.ref(self)))
         except BaseException:
             # A signal handler has raised it, which may end the new thread. Two would do no harm.
             self._followed = False
             raise
 
-    def _spawn(self, function: Callable[[Any], None], argument: object) -> bool:
-        try:
-            threading.Thread(None, function, self.thread_name, (argument,), daemon=True).start()
-        except RuntimeError:  # The interpreter exits, or has no thread left.
-            return False
-        return True
-
     @staticmethod
-    def _run(reference: weakref.ref[Pump]) -> None:
+    def _run(reference: weakref.ref[Pump], thread: _threads.Daemon) -> None:
         while (pump := reference()) is not None:
             pump.flush()
             ticket = pump._await_more(pump._service)
             del pump  # The service is freed when nobody else needs it, which ends the wait.
-            if not ticket:
-                return
-            if not _green.wait(ticket, -1, background=True):
-                _c.wait(ticket, -1)
-            if _c.result(ticket) != _c.OK:
-                return
+            if not ticket or not thread.wait(ticket, background=True) or _c.result(ticket) != _c.OK:
+                break
+        if thread.ending.is_set() and (pump := reference()) is not None:
+            pump._followed = False  # The callers empty the queue from now on.
 
 
 class EventLog(Pump):
@@ -71,6 +63,10 @@ class EventLog(Pump):
     def __init__(self, service: _c.Service) -> None:
         super().__init__(service, _c.await_event)
         self._mutex = threading.RLock()  # Keeps the order of the events.
+
+    def follow(self) -> None:
+        if not self._followed and not _exit.exiting:  # Nobody would end the thread.
+            super().follow()
 
     def flush(self) -> None:
         if _c.next_event(self._service, None):

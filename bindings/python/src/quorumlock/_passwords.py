@@ -2,54 +2,14 @@
 
 import asyncio
 import threading
-import time
 from collections.abc import Awaitable
+from functools import partial
 from typing import Callable
 
-from . import _c, _system
+from . import _c, _forks, _threads
 from ._log import Pump, is_uwsgi_master
 
 Provider = Callable[[str], str | Awaitable[str]]
-
-_FORK_DELAY_SECONDS = 5
-_POLL_SECONDS = 0.005
-_calls: dict[int, float] = {}  # When each running call began, by its thread.
-_forking: set[int] = set()  # The threads that are about to fork.
-
-# A child would inherit the mutexes that a running call holds, and its own calls would hang. So forks
-# and calls exclude each other: each side announces itself first, and then looks for the other.
-
-
-def _before_fork() -> None:
-    _forking.add(threading.get_ident())
-    for thread, began in _calls.copy().items():
-        while thread in _calls and thread != threading.get_ident():
-            if time.monotonic() > began + _FORK_DELAY_SECONDS:
-                break
-            time.sleep(_POLL_SECONDS)
-
-
-def _after_fork_in_parent() -> None:
-    _forking.discard(threading.get_ident())
-
-
-def _after_fork_in_child() -> None:
-    _forking.clear()
-    _calls.clear()
-
-
-def _begin_call() -> None:
-    while True:
-        _calls[threading.get_ident()] = time.monotonic()
-        if not _forking:
-            return
-        del _calls[threading.get_ident()]
-        time.sleep(_POLL_SECONDS)
-
-
-_system.register_at_fork(
-    before=_before_fork, after_in_parent=_after_fork_in_parent, after_in_child=_after_fork_in_child
-)
 
 
 async def _result_of(password: Awaitable[str]) -> str:
@@ -68,17 +28,17 @@ class Passwords(Pump):
 
     def flush(self) -> None:
         while request := _c.next_password_request(self._service):
-            if is_uwsgi_master() or not self._spawn(self._answer, request):
+            if is_uwsgi_master() or not _threads.start(self.thread_name, partial(self._answer, request)):
                 self._answer(request)
 
-    def serve_until(self, ticket: _c.Ticket) -> None:
+    def serve_until(self, ticket: _c.Ticket, stop: threading.Event | None = None) -> None:
         """For a process that cannot start the thread."""
-        while not self._followed and not _c.wait(ticket, 10):
+        while not self._followed and not (stop and stop.is_set()) and not _c.wait(ticket, 10):
             self.flush()
 
-    def _answer(self, request: int) -> None:
+    def _answer(self, request: int, thread: object = None) -> None:
         try:
-            _begin_call()
+            _forks.begin_call()
             result = self._provider(_c.password_node(request).decode(errors="replace"))
             if isinstance(result, Awaitable):
                 result = asyncio.run(_result_of(result))
@@ -91,4 +51,4 @@ class Passwords(Pump):
             else:
                 _c.supply_password(request, password)
         finally:
-            _calls.pop(threading.get_ident(), None)
+            _forks.end_call()

@@ -8,9 +8,10 @@ import threading
 import time
 import weakref
 from asyncio import AbstractEventLoop, TimerHandle
+from functools import partial
 from typing import Callable
 
-from . import _c, _exit
+from . import _c, _exit, _threads
 
 if sys.platform != "win32":
     register_at_fork = os.register_at_fork
@@ -91,16 +92,14 @@ else:
             its, event = ctypes.c_void_p(_c.fd(self._service)), ctypes.c_void_p()
             if not _kernel.DuplicateHandle(_THIS_PROCESS, its, _THIS_PROCESS, ctypes.byref(event), _SYNCHRONIZE, False, 0):
                 return False
-            try:
-                threading.Thread(None, _follow, "quorumlock-asyncio", (event, self._pass_on), daemon=True).start()
-            except RuntimeError:  # The interpreter exits, or has no thread left.
+            if _exit.exiting or not _threads.start("quorumlock-asyncio", partial(_follow, event, self._pass_on)):
                 _kernel.CloseHandle(event)
                 return False
             return True
 
-    def _follow(event: ctypes.c_void_p, reference: weakref.WeakMethod[Callable[[], None]]) -> None:
-        while (pass_on := reference()) is not None:
+    def _follow(event: ctypes.c_void_p, reference: weakref.WeakMethod[Callable[[], None]], thread: _threads.Daemon) -> None:
+        while not thread.ending.is_set() and (pass_on := reference()) is not None:
             pass_on()
             del pass_on
-            _kernel.WaitForSingleObject(event, 1000)
+            _kernel.WaitForSingleObject(event, 100)
         _kernel.CloseHandle(event)
