@@ -378,6 +378,35 @@ sys.exit(child.exitcode)
     assert locks.inspect(name).holder is None
 
 
+@pytest.mark.parametrize("method", sorted({"spawn", "forkserver"} & set(multiprocessing.get_all_start_methods())))
+def test_a_multiprocessing_child_leads_only_in_its_own_election(method, tmp_path):
+    """Each process has its own `memory:` server, so every candidate wins."""
+    elects = """
+import concurrent.futures, multiprocessing, sys, threading, quorumlock
+locks = quorumlock.connect("memory:")
+election = locks.elect("scheduler")
+has_thread = any(each.name == "quorumlock-election" for each in threading.enumerate())
+def stands():
+    return has_thread, election.wait_elected(30 if has_thread else 0)
+"""
+    (tmp_path / "preloaded.py").write_text(elects)
+    (tmp_path / "imported_late.py").write_text(elects)
+    (tmp_path / "main.py").write_text(elects + """
+def leads_its_own():
+    with locks.elect("own") as own:
+        return own.wait_elected(30)
+if __name__ == "__main__":
+    import imported_late, preloaded
+    context = multiprocessing.get_context(sys.argv[1])
+    context.set_forkserver_preload(["__main__", "preloaded"])
+    with concurrent.futures.ProcessPoolExecutor(1, context) as pool:
+        print(stands(), *(pool.submit(each).result() for each in (stands, preloaded.stands, imported_late.stands, leads_its_own)))
+""")
+    ended = subprocess.run([sys.executable, tmp_path / "main.py", method], capture_output=True, text=True, timeout=120, check=True)
+    assert ended.stdout == "(True, True) " + "(False, False) " * 3 + "True\n"
+    assert ended.stderr.count("can never lead 'scheduler'") == 3
+
+
 @pytest.fixture
 def interrupt():
     """interrupt(seconds) raises an InterruptedError after that time."""

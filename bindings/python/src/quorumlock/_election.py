@@ -1,8 +1,11 @@
 """Leader election."""
 
+import multiprocessing
 import os
+import sys
 import threading
 import time
+import traceback
 import warnings
 from functools import partial
 from inspect import iscoroutinefunction
@@ -51,7 +54,11 @@ class Election(_c.Unique):
         # The program finds out whether it leads.
         self._heeded = on_elected is not None or on_term is not None
         its_name = text("name", name)
-        self._election = _c.elect(connection.service, its_name, len(its_name), ms("ttl", ttl))
+        its_ttl = ms("ttl", ttl)
+        self._repeated = _repeats_parents_import()
+        if self._repeated:
+            return
+        self._election = _c.elect(connection.service, its_name, len(its_name), its_ttl)
         if not self._election:
             raise MemoryError
         connection.log.follow()
@@ -79,7 +86,7 @@ class Election(_c.Unique):
             _system.interruptible(self._wait_for_news, seconds)
         elif not self._ended:
             if seconds is None:
-                raise Closed(_fork_message(self.name))
+                raise Closed(self._child_message())
             time.sleep(seconds)
         if (error := self._error) is not None:
             self.resign()
@@ -91,7 +98,7 @@ class Election(_c.Unique):
         a function of the election if one is running. None is called after that. If such a function
         resigns, it keeps the lock until it returns."""
         self._ended = True
-        if _c.inherited(self._connection.service):
+        if self._is_parents():
             return
         self._stop.set()
         if threading.current_thread() is self._thread:
@@ -127,13 +134,16 @@ class Election(_c.Unique):
                 stacklevel=2,
             )
 
+    def _is_parents(self) -> bool:
+        return self._repeated or bool(_c.inherited(self._connection.service))
+
     def _takes_part(self) -> bool:
         self._heeded = True
-        if self._ended or not _c.inherited(self._connection.service):
+        if self._ended or not self._is_parents():
             return not self._ended
         if self._warned_process != os.getpid():
             self._warned_process = os.getpid()
-            warn(self.name, _fork_message(self.name))
+            warn(self.name, self._child_message())
         return False
 
     def _wait_for_news(self, seconds: float | None) -> object:
@@ -152,7 +162,7 @@ class Election(_c.Unique):
         finally:  # Also after sys.exit() in a function, which ends only this thread.
             self.resign()
             # If the process stops, other threads may still be in a leader's step. The exit releases the lock.
-            if not (_c.inherited(self._connection.service) or thread.ending.is_set() or _exit.exiting):
+            if not (self._is_parents() or thread.ending.is_set() or _exit.exiting):
                 self._release()
 
     def _follow(self, thread: _threads.Daemon) -> bool:
@@ -231,9 +241,24 @@ class Election(_c.Unique):
                 "running, and on_lost waits for it: loop in on_term, until its event is set",
             )
 
+    def _child_message(self) -> str:
+        if self._repeated:
+            return (
+                f"this process can never lead {self.name!r}, because multiprocessing has called elect() while it "
+                "imported a module of the parent again: call elect() in the worker's function instead"
+            )
+        return (
+            f"this process can never lead {self.name!r}, because its parent called elect() before the fork: "
+            "call elect() in each worker instead, for example in gunicorn's post_fork"
+        )
 
-def _fork_message(name: str) -> str:
-    return (
-        f"this process can never lead {name!r}, because its parent called elect() before the fork: "
-        "call elect() in each worker instead, for example in gunicorn's post_fork"
-    )
+
+def _repeats_parents_import() -> bool:
+    """True while multiprocessing imports the modules that a fork would have copied. Such a candidate would
+    win, and do none of the leader's work."""
+    if getattr(multiprocessing.current_process(), "_inheriting", False):
+        return True
+    if multiprocessing.parent_process() is None:  # A fork server also imports the modules that it is to preload.
+        return any("from multiprocessing.forkserver import main" in each for each in sys.orig_argv)
+    # A pool's worker imports the module of a function when it takes the task from its queue.
+    return any(frame.f_globals.get("__name__") == "multiprocessing.queues" for frame, _ in traceback.walk_stack(sys._getframe()))
