@@ -58,18 +58,18 @@ MarkDecision as_new(const Sighting& seen) {
 }
 
 /// The quarantine of `loss` is over for this client, but others may have longer locks.
-MarkDecision after_old_loss(ServerMark loss, const Sighting& seen) {
-    if (const MarkNeed need = need_about_use(seen); need != MarkNeed::nothing) return {need};
-    if (is_in_use(seen)) return {.mark = std::move(loss)};
-    loss.earlier = {std::exchange(loss.state, MarkState::probation),
-                    std::exchange(loss.since, as_date(seen.now))};
-    return {.mark = std::move(loss)};
+MarkDecision after_old_loss(const ServerMark& loss, const Sighting& seen) {
+    MarkDecision next = as_new(seen);
+    next.mark.lossy = loss.lossy;
+    next.mark.former = loss.former;
+    next.mark.earlier = {loss.state, loss.since};
+    return next;
 }
 
-ServerMark without_probation(ServerMark mark) {
-    const auto earlier = std::exchange(mark.earlier, std::nullopt);
-    mark.state = earlier ? earlier->state : MarkState::open;
-    if (earlier) mark.since = earlier->since;
+ServerMark with_earlier_loss(ServerMark mark) {
+    mark.state = mark.earlier->state;
+    mark.since = mark.earlier->since;
+    mark.earlier.reset();
     return mark;
 }
 
@@ -120,7 +120,7 @@ MarkDecision first_mark(const std::optional<ServerMark>& former, const Sighting&
         mark.state = MarkState::failover;
     mark.lossy = suggests_lost_locks(former, mark, seen);
     if (!is_witness && mark.quarantine_end(seen.span) <= seen.now)
-        return after_old_loss(std::move(mark), seen);
+        return after_old_loss(mark, seen);
     if (!is_witness && !former) {
         if (!seen.is_over) return {MarkNeed::is_over};
         if (*seen.is_over) return as_new(seen);
@@ -160,7 +160,7 @@ std::optional<ServerMark> ServerMark::parse(std::string_view text) {
         if (flag.before == "ended") mark.ended = parse_date(flag.after);
         if (flag.before == "former") mark.former = flag.after;
         const auto date = parse_date(flag.after);
-        if (!date || mark.state != State::probation) continue;
+        if (!date || mark.shows_loss()) continue;
         if (flag.before == "restart") mark.earlier = {State::restart, *date};
         if (flag.before == "failover") mark.earlier = {State::failover, *date};
     }
@@ -194,8 +194,8 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
         if (next.need != MarkNeed::nothing) return next;
     }
     ServerMark& mark = next.mark;
-    if (mark.earlier && without_probation(mark).quarantine_end(seen.span) > seen.now)
-        mark = without_probation(mark);
+    if (mark.earlier && with_earlier_loss(mark).quarantine_end(seen.span) > seen.now)
+        mark = with_earlier_loss(mark);
     if (mark.since > seen.now + kLatestMarkDate) mark.since = as_date(seen.now);
     // A history or the mark of another process warns later programs too, so holders can renew on a
     // full server.
@@ -208,7 +208,7 @@ MarkDecision next_mark(const std::optional<ServerMark>& stored, const std::optio
         mark.granted = true;
     if (mark.state != MarkState::probation) return next;
     const bool ends_probation = seen.has_waited || seen.now >= mark.since + kProbation;
-    if (ends_probation) mark = without_probation(mark);
+    if (ends_probation) mark.state = MarkState::open;
     if (ends_probation || seen.goes_ahead) mark.granted = true;
     return next;
 }
@@ -224,7 +224,7 @@ ServerMark merged(ServerMark stored, const OwnMark& own) {
         if (stored.ended < known.since) stored.ended.reset();
     }
     stored.state = std::max(stored.state, known.state);
-    if (stored.state != MarkState::probation) stored.earlier.reset();
+    if (stored.shows_loss()) stored.earlier.reset();
     stored.granted |= known.granted;
     stored.lossy |= known.lossy;
     if (stored.former.empty()) stored.former = known.former;

@@ -53,8 +53,8 @@ struct ServerMark {
     std::optional<std::chrono::milliseconds> ended{};
     /// After a failover: the run_id in the former primary's mark. Empty if that has not survived.
     std::string former{};
-    /// On probation: a loss whose quarantine is over for one client, but perhaps not for another
-    /// that has a larger max_ttl.
+    /// Unless it shows one: a loss whose quarantine is over for one client, but perhaps not for
+    /// another that has a larger max_ttl.
     std::optional<Loss> earlier{};
 
     /// nullopt if the text is not a mark.

@@ -296,15 +296,17 @@ TEST_F(NextMark, a_client_with_short_locks_leaves_the_date_of_a_loss_to_those_wi
     const std::string probation = "new - probation 1000000 restart=980000";
     seen.span = 5s;
     seen.has_served = true;
-    EXPECT_EQ(after("old - open 5000"), "new - restart 980000 granted");
+    EXPECT_EQ(after("old - open 5000"), "new - open 980000 granted restart=980000");
     seen.has_served = false;
     EXPECT_EQ(after("old - open 5000"), probation);
     EXPECT_EQ(after(probation), probation);
     seen.has_waited = true;
-    EXPECT_EQ(after(probation), "new - restart 980000 granted");
+    const std::string open = "new - open 1000000 granted restart=980000";
+    EXPECT_EQ(after(probation), open);
     seen.has_waited = false;
     seen.span = 60s;
     EXPECT_EQ(after(probation), "new - restart 980000");
+    EXPECT_EQ(after(open), "new - restart 980000 granted");
 }
 
 TEST_F(NextMark, the_probation_ends_after_2_s_by_the_clock_of_the_server_or_the_client) {
