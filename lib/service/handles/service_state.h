@@ -185,12 +185,11 @@ using NodeWatch =
 
 /// For our own measurements. Calls `watch` for the node of each URI, in order. If `watch` is empty,
 /// this does the same as LockService::open().
-/// `admits_unguarded`: even `strict` takes servers that may hide a restart. Take no lock then.
 /// `database` replaces that of each URI. `holder` replaces the host and process before the label.
 /// `passwords`: those that the servers have accepted from the program's earlier services.
 Result<LockService> open_watched(std::vector<std::string> uris, ServiceOptions options,
-                                 const NodeWatch& watch, bool admits_unguarded = false,
-                                 std::optional<int> database = {}, const std::string& holder = {},
+                                 const NodeWatch& watch, std::optional<int> database = {},
+                                 const std::string& holder = {},
                                  std::shared_ptr<env::AcceptedPasswords> passwords = nullptr);
 
 }  // namespace quorumlock::detail

@@ -71,8 +71,7 @@ std::vector<NodeReport> restore_in_scope(Settings settings, const RecordScope& s
     // This service takes no lock, and must leave that application's restart record alone.
     settings.service.restart_guard = RestartGuard::off;
     settings.service.on_warning = [](std::string_view) {};
-    auto service =
-        detail::open_watched(settings.nodes, settings.service, nullptr, false, scope.database);
+    auto service = detail::open_watched(settings.nodes, settings.service, nullptr, scope.database);
     std::vector<NodeReport> obstacles;
     if (service) {
         obstacles = restore_each(*service, names);

@@ -75,8 +75,7 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
     SignalSource signals({SIGINT, SIGTERM, SIGHUP, SIGQUIT});
     if (auto good = signals.check(); !good) return context.fail("acquire", good.error());
     Warnings warnings(context, *settings, false);
-    auto service =
-        detail::open_watched(settings->nodes, settings->service, {}, false, {}, this_script());
+    auto service = detail::open_watched(settings->nodes, settings->service, {}, {}, this_script());
     if (!service) return context.fail("acquire", service.error());
     std::optional<int> interrupted_by;
     auto lock = take_lock(

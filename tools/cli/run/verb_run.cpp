@@ -147,7 +147,7 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
     Warnings warnings(context, plan->settings, flags.quiet);
     auto service =
         detail::open_watched(plan->settings.nodes, plan->settings.service, /*watch=*/nullptr,
-                             /*admits_unguarded=*/false, /*database=*/{}, /*holder=*/{}, passwords);
+                             /*database=*/{}, /*holder=*/{}, passwords);
     if (!service) return context.fail(context.chosen_verb, service.error());
 
     std::jthread releasing;
