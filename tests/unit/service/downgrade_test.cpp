@@ -218,6 +218,13 @@ TEST_F(WarnedDowngrading, a_loss_in_a_stall_is_not_called_a_removal) {
     EXPECT_THAT(warnings, ::testing::Contains(::testing::EndsWith("confirmed its downgrade")));
 }
 
+TEST_F(WarnedDowngrading, a_lock_that_was_removed_gets_no_advice_to_renew) {
+    Lock lock = take().value();
+    for (const auto& each : node) each->forget(lock);
+    EXPECT_EQ(soon(lock.downgrade()).error().code(), Errc::lost);
+    EXPECT_THAT(warnings, ::testing::Contains(::testing::EndsWith("removed before its expiry")));
+}
+
 TEST_F(Downgrading, a_node_that_missed_the_swap_gets_the_readers_key) {
     Lock lock = take().value();
     node[0]->faults[NodeStep::swap] = Fault::loses_request;

@@ -46,14 +46,13 @@ std::string_view loss_text(const Lease& lease, Instant now, bool by_downgrade) {
         return "was lost, and another client may hold it now; no majority has confirmed its "
                "downgrade";
     }
+    if (now < lease.validity_end())
+        return "was lost, and another client may hold it now; it was removed before its expiry";
     if (!lease.renewal.on() && !lease.is_long()) {
         return "has expired or was removed, and another client may hold it now; to keep a lock for "
                "longer than its TTL, set the option renew";
     }
-    return now < lease.validity_end()
-               ? "was lost, and another client may hold it now; it was removed before its expiry"
-               : "was lost, and another client may hold it now; it expired before it could be "
-                 "renewed";
+    return "was lost, and another client may hold it now; it expired before it could be renewed";
 }
 
 protocol::WorkAtClose work_at(const Closing& how) {
