@@ -39,7 +39,7 @@ def test_a_laptop_restarts_with_its_dump():
         server.process.wait()
         server.start()
         assert "--end-quarantine" in call(server.uri, *TRY).stderr
-        assert re.fullmatch(rf"ended the quarantine of {HOST}:{server.port}, which had .* left\n", must(server.uri, *END))
+        assert re.fullmatch(rf"ended the quarantine of {HOST}:{server.port} for locks without a prefix, which had .* left\n", must(server.uri, *END))
         must(server.uri, *TRY)
         assert only_node(server.uri, *LONG)["ready"]
         assert not only_node(server.uri, *LONG, "--restart-guard", "strict")["ready"]

@@ -193,14 +193,21 @@ std::string why_refused(const RunningQuarantine& running, const EndTerms& terms)
     return check_former(running.primary, former ? former->server.run_id : mark.former, terms.named);
 }
 
+/// Each prefix has a quarantine of its own, and an operator may have forgotten --prefix.
+std::string which_locks(const EndTerms& terms) {
+    const std::string& prefix = terms.settings.service.prefix;
+    return prefix.empty() ? "locks without a prefix" : "the prefix " + one_line(prefix);
+}
+
 Result<void> check_all(const std::vector<RunningQuarantine>& all, const EndTerms& terms) {
     for (const RunningQuarantine& running : all) {
         const std::string why = why_refused(running, terms);
         if (why.empty()) continue;
         return Error(
             Errc::not_held,
-            std::format("the quarantine of {} was not ended: {}. It ends by itself in {}",
-                        one_line(running.primary.label()), why, short_duration(running.left)));
+            std::format("for {}, the quarantine of {} was not ended: {}. It ends by itself in {}",
+                        which_locks(terms), one_line(running.primary.label()), why,
+                        short_duration(running.left)));
     }
     return {};
 }
@@ -230,14 +237,14 @@ Result<void> end_all(const EndTerms& terms, std::vector<RunningQuarantine>& ende
     return Error(Errc::no_quorum, "other clients keep changing the quarantine; try again");
 }
 
-bool print_ended(const std::vector<RunningQuarantine>& ended, bool json) {
+bool print_ended(const std::vector<RunningQuarantine>& ended, const EndTerms& terms, bool json) {
     nlohmann::ordered_json object;
     std::string text;
     for (const RunningQuarantine& each : ended) {
         const std::string node = one_line(each.primary.label());
         object["ended"].push_back({{"node", node}, {"left_ms", in_milliseconds(each.left)}});
-        text += std::format("ended the quarantine of {}, which had {} left\n", node,
-                            short_duration(each.left));
+        text += std::format("ended the quarantine of {} for {}, which had {} left\n", node,
+                            which_locks(terms), short_duration(each.left));
     }
     return json ? print_json(object) : print_text(text);
 }
@@ -249,7 +256,7 @@ int end_quarantine(const Context& context, const FormerPrimaryFlags& flags) {
     if (!terms) return context.fail("nodes", terms.error());
     std::vector<RunningQuarantine> ended;
     const Result<void> result = end_all(*terms, ended);
-    const bool printed = ended.empty() || print_ended(ended, context.json);
+    const bool printed = ended.empty() || print_ended(ended, *terms, context.json);
     if (!result) return context.fail("nodes", result.error());
     return printed ? kOk : context.not_written("nodes", "done, but stdout cannot be written");
 }
