@@ -44,8 +44,9 @@ void KeptMark::on_admitted(std::optional<protocol::ServerMark> mark, std::string
 }
 
 void KeptMark::open(protocol::ServerData server, Nanos server_now) {
-    own_ = {{std::move(server), protocol::ServerMark::State::open,
-             std::chrono::floor<std::chrono::milliseconds>(server_now), /*granted=*/true}};
+    own_ = protocol::OwnMark{{std::move(server), protocol::ServerMark::State::open,
+                              std::chrono::floor<std::chrono::milliseconds>(server_now),
+                              /*granted=*/true}};
 }
 
 bool KeptMark::note_lost_lock() {
