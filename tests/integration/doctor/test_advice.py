@@ -391,16 +391,15 @@ def test_a_run_of_this_period_on_another_machine_is_not_reported(server):
             assert (ended.returncode, bool(ended.stderr)) == (75, is_missed)
 
 
-@pytest.mark.parametrize(("how", "options", "outcome"), [
-    ("signal", (), "succeeded"), ("break", ("--ttl", "6s"), "succeeded"), ("signal", ("--background=wait",), "failed")])
-def test_stopping_what_a_successful_command_has_left(how, options, outcome, server):
+@pytest.mark.parametrize(("how", "options"), [("signal", ()), ("break", ("--ttl", "6s")), ("signal", ("--background=wait",))])
+def test_stopping_what_a_successful_command_has_left(how, options, server):
     with job_with_daemon(server, "--once-per", "1h", *options) as stuck:
         if how == "signal":
             stuck.send_signal(signal.SIGTERM)
         else:
             assert call(server.uri, "break", "backup", "--yes").returncode == 0
         stuck.wait(60)
-    assert json.loads(call(server.uri, "jobs", "backup", "--json").stdout)["jobs"][0]["runs"][0]["outcome"] == outcome
+    assert json.loads(call(server.uri, "jobs", "backup", "--json").stdout)["jobs"][0]["runs"][0]["outcome"] == "failed"
 
 
 @pytest.mark.parametrize("options", [(), ("--label", "deploy", "--shared")])
