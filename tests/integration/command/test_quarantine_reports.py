@@ -74,7 +74,7 @@ def test_the_servers_of_cluster_up_have_no_probation_unless_they_have_crashed(di
         for _ in "first start", "after down":
             [node] = json.loads(output_of(*cluster, "up", "--count", "1"))["nodes"]
             socket = node["node"].removeprefix("unix://")
-            assert "cmdstat_eval:calls=1," in ask(socket, "INFO", "commandstats"), "the mark was written once, as open"
+            assert "cmdstat_set:calls=1," in ask(socket, "INFO", "commandstats"), "the mark was written once, as open"
             assert " open " in ask(socket, "GET", MARK)
             assert call(node["node"], "acquire", "x", "--prefix", "app:").stderr == ""
             output_of(*cluster, "down")
