@@ -192,7 +192,8 @@ def test_each_call_says_how_to_prevent_a_quarantined_majority(servers):
     settings = options(servers.nodes, DEFAULT_MAX_TTL)
     token = re.search(r'"token":"(\w+)"', call(settings, "acquire", "held", "--ttl", "60s", "--json").stdout)[1]
     roll(servers[:2], 0)
-    for words in [*LOCKING, ("extend", "held", token), ("doctor",)]:
+    assert "the lock is lost" in call(settings, "extend", "held", token).stdout
+    for words in [*LOCKING, ("doctor",)]:
         ended = call(settings, *words)
         assert names_the_section(ended), (words, ended.stdout)
     servers[1].kill()  # One server is in quarantine while the next one is being replaced.
