@@ -2,6 +2,7 @@
 
 import contextlib
 import os
+import pathlib
 import shlex
 import signal
 import subprocess
@@ -27,6 +28,13 @@ def on_terminal(directory, shell, script):
             os.close(keys)
             os.close(terminal)
             process.kill()
+
+
+def witnesses(run):
+    children = pathlib.Path(f"/proc/{run}/task/{run}/children").read_text().split()
+    with contextlib.suppress(FileNotFoundError, ProcessLookupError):
+        return [pid for pid in children if pathlib.Path(f"/proc/{pid}/comm").read_text() == "lock-witness\n"]
+    return []
 
 
 def interrupt(directory, shell, script):
@@ -72,3 +80,27 @@ def test_the_sigint_of_timeout_is_not_taken_for_ctrl_c(directory):
 
 def test_a_script_that_ignores_sigint_gets_the_commands_code(directory):
     assert interrupt(directory, "sh", f"trap '' INT; {RUN} -- env --default-signal=INT {STEP}; exit $?") == 0
+
+
+@pytest.mark.parametrize("shell", ["bash --norc", "dash"])
+def test_ctrl_c_at_the_prompt_of_a_shell_stops_nothing(directory, shell):
+    with Server() as server:
+        job = f"{RUN.replace('memory:', server.uri)} --once-per 1h -- {shell}"
+        script = f"""sh -c 'echo $$ >pid; exec "$@"' sh {job} && touch next"""
+        with on_terminal(directory, "bash", f"export HISTFILE=; {script}") as (process, keys):
+            os.write(keys, b": >began\n")  # A job would take the terminal from the shell.
+            until((directory / "began").exists)
+            run = int((directory / "pid").read_text())
+            until(lambda: witnesses(run))
+            os.write(keys, b"\x03")
+            until(lambda: not witnesses(run) and ") S " in pathlib.Path(f"/proc/{run}/stat").read_text())
+            os.write(keys, b"\nexit 0\n")
+            assert process.wait(60) == 0
+        assert (directory / "next").exists()
+        assert must(server.uri, "run", "x", "--once-per", "1h", "--", "echo", "ran") == ""
+
+
+@pytest.mark.parametrize("step", [f"trap '' TSTP TTOU; {RUN} --", f"{RUN} -- env --ignore-signal=TSTP", f"{RUN} -- timeout 600"],
+                         ids=["inherited", "no Ctrl-Z", "timeout"])
+def test_other_commands_that_ignore_stop_signals_are_not_taken_for_a_shell(directory, step):
+    assert interrupt(directory, "bash", f"{step} {STEP.replace('exit 0', 'sleep 0.2; exit 0')}; touch next") == -signal.SIGINT

@@ -4,6 +4,7 @@
 #include <sys/wait.h>
 #include <unistd.h>
 
+#include <algorithm>
 #include <csignal>
 #include <utility>
 
@@ -32,30 +33,44 @@ constexpr int kSawCtrlC = 1;  // The witness's exit code.
     }
 }
 
+bool is_ignored(int signal) noexcept {
+    struct sigaction action {};
+    (void)::sigaction(signal, nullptr, &action);
+    return action.sa_handler == SIG_IGN;
+}
+
+/// A shell with job control moves to a process group of its own, so Ctrl-C at its prompt never
+/// reaches its caller. Here it already leads its group, and the witness cannot see that move. But
+/// such a shell must also ignore the signals that would stop it.
+bool has_job_control(const GuardedCommand& command) {
+    if (is_ignored(SIGTSTP)) return false;  // Every command inherits that.
+    return std::ranges::any_of(command.processes(), [&](const RunningProcess& each) {
+        return each.pid == command.pid() && each.ignores(SIGTSTP) && each.ignores(SIGTTOU);
+    });
+}
+
 }  // namespace
 
-void CtrlCWitness::start(pid_t command) {
-    struct sigaction interrupt {};
-    (void)::sigaction(SIGINT, nullptr, &interrupt);
-    if (interrupt.sa_handler == SIG_IGN || std::exchange(was_started_, true)) return;
+void CtrlCWitness::start() {
+    if (is_ignored(SIGINT) || std::exchange(was_started_, true)) return;
     // It must survive whatever is sent to the group, from its first instruction on.
     sigset_t all, before;
     sigfillset(&all);
     (void)::pthread_sigmask(SIG_SETMASK, &all, &before);
     const pid_t parent = ::getpid();
     pid_ = ::fork();
-    if (pid_ == 0) await_ctrl_c(parent, command);
+    if (pid_ == 0) await_ctrl_c(parent, command_.pid());
     (void)::pthread_sigmask(SIG_SETMASK, &before, nullptr);
-    if (pid_ > 0) (void)::setpgid(pid_, command);
+    if (pid_ > 0) (void)::setpgid(pid_, command_.pid());
 }
 
-void CtrlCWitness::on_reaped(pid_t pid, int status) noexcept {
+void CtrlCWitness::on_reaped(pid_t pid, int status) {
     if (pid != pid_) return;
     pid_ = -1;
-    has_seen_ = WIFEXITED(status) && WEXITSTATUS(status) == kSawCtrlC;
+    has_seen_ = WIFEXITED(status) && WEXITSTATUS(status) == kSawCtrlC && !has_job_control(command_);
 }
 
-bool CtrlCWitness::finish() noexcept {
+bool CtrlCWitness::finish() {
     if (pid_ > 0) (void)::kill(pid_, SIGRTMIN);
     while (pid_ > 0) {
         (void)::kill(pid_, SIGCONT);  // SIGSTOP for the command's group pauses it too.

@@ -45,11 +45,10 @@ Ending Supervisor::run() {
     std::list<std::stop_callback<decltype(wake_up)>> on_loss;
     for (const Lock& lock : locks_) on_loss.emplace_back(lock.lost(), wake_up);
     lease_end_ = held() ? validity_end() : boot_now();
-    const int error =
-        command_.start({.lease_end = lease_end_,
-                        .environment = options_.environment,
-                        .terminal = terminal_.for_start(),
-                        .before_terminal = [this] { witness_.start(command_.pid()); }});
+    const int error = command_.start({.lease_end = lease_end_,
+                                      .environment = options_.environment,
+                                      .terminal = terminal_.for_start(),
+                                      .before_terminal = [this] { witness_.start(); }});
     if (error != 0) {
         (void)terminal_.take_back();
         ending_ = {.exit_code = 126, .exec_error = error};
@@ -190,7 +189,7 @@ void Supervisor::on_stopped(int signal) {
 }
 
 void Supervisor::give_terminal() {
-    witness_.start(command_.pid());
+    witness_.start();
     terminal_.give(command_.pid());
 }
 

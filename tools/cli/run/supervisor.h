@@ -111,7 +111,7 @@ class Supervisor {
     SupervisorOptions options_;
     Relay relay_;
     Terminal terminal_;
-    CtrlCWitness witness_;
+    CtrlCWitness witness_{command_};
     Phase phase_ = Phase::running;
     Instant hold_end_ = Instant::max();  ///< When --max-hold is over.
     Instant kill_at_{}, give_up_at_{};
