@@ -104,3 +104,12 @@ def test_ctrl_c_at_the_prompt_of_a_shell_stops_nothing(directory, shell):
                          ids=["inherited", "no Ctrl-Z", "timeout"])
 def test_other_commands_that_ignore_stop_signals_are_not_taken_for_a_shell(directory, step):
     assert interrupt(directory, "bash", f"{step} {STEP.replace('exit 0', 'sleep 0.2; exit 0')}; touch next") == -signal.SIGINT
+
+
+def test_a_handled_ctrl_c_spares_the_daemons_of_background_leave(directory):
+    """The daemon answers only after `run` has exited."""
+    daemon = "setsid sh -c 'touch ready; timeout 60 sh -c \"until [ -e ask ]; do sleep 0.05; done\" && touch alive'"
+    step = shlex.quote(f"{daemon} & until [ -e ready ]; do sleep 0.05; done; exec {STEP}")
+    assert interrupt(directory, "sh", f"{RUN} --background=leave -- sh -c {step}; touch next") == -signal.SIGINT
+    (directory / "ask").touch()
+    until((directory / "alive").exists)

@@ -117,11 +117,10 @@ void Supervisor::on_ended(int status) {
         terminal_.restore_modes();
         key = WTERMSIG(status);
     }
-    if (witness_.finish()) {
-        key = SIGINT;
-        ending_.asked_to_end = true;
-    }
-    ending_.interrupted = key == SIGINT;
+    const bool saw_ctrl_c = witness_.finish();
+    ending_.asked_to_end = ending_.asked_to_end || saw_ctrl_c;
+    ending_.interrupted = saw_ctrl_c || key == SIGINT;
+    // If the command has handled the key, --background decides about the processes that it left.
     if (!asked_to_end_ && (key == SIGINT || key == SIGQUIT)) {
         asked_to_end_ = true;
         relay_.on_asked_by_terminal(key);
