@@ -113,3 +113,12 @@ def test_a_handled_ctrl_c_spares_the_daemons_of_background_leave(directory):
     assert interrupt(directory, "sh", f"{RUN} --background=leave -- sh -c {step}; touch next") == -signal.SIGINT
     (directory / "ask").touch()
     until((directory / "alive").exists)
+
+
+def test_the_witness_does_not_look_like_a_second_run(directory):
+    with on_terminal(directory, "sh", f"exec {RUN} -- sh -c 'touch began; read line'") as (run, keys):
+        until((directory / "began").exists)
+        until(lambda: witnesses(run.pid))
+        assert pathlib.Path(f"/proc/{witnesses(run.pid)[0]}/cmdline").read_text().rstrip("\0") == "lock-witness"
+        os.write(keys, b"\n")
+        assert run.wait(60) == 0

@@ -5,18 +5,37 @@
 #include <unistd.h>
 
 #include <algorithm>
+#include <cerrno>
 #include <csignal>
+#include <fstream>
+#include <iterator>
+#include <span>
+#include <string>
+#include <string_view>
 #include <utility>
 
 namespace quorumlock::cli {
 namespace {
 
 constexpr int kSawCtrlC = 1;  // The witness's exit code.
+constexpr std::string_view kTitle = "lock-witness";
+
+/// The memory that ps shows as the command line; empty if the title does not fit.
+/// set_process_title() allocates, so the witness cannot call it.
+std::span<char> room_for_title() {
+    std::ifstream file("/proc/self/cmdline", std::ios::binary);
+    const std::string arguments{std::istreambuf_iterator<char>(file), {}};
+    if (arguments.size() <= kTitle.size() || !arguments.starts_with(program_invocation_name))
+        return {};
+    return {program_invocation_name, arguments.size()};
+}
 
 /// Runs after a fork beside other threads, so only async-signal-safe calls are allowed.
-[[noreturn]] void await_ctrl_c(pid_t parent, pid_t command) noexcept {
+[[noreturn]] void await_ctrl_c(pid_t parent, pid_t command, std::span<char> title) noexcept {
     (void)::prctl(PR_SET_PDEATHSIG, SIGKILL);
     if (::getppid() != parent) ::_exit(0);
+    std::ranges::fill(title, '\0');
+    (void)kTitle.copy(title.data(), title.size());
     (void)::prctl(PR_SET_NAME, "lock-witness");
     // A connection to a server must end when the parent closes it. Those have low descriptors.
     for (int descriptor = 0; descriptor < 1024; ++descriptor) (void)::close(descriptor);
@@ -53,13 +72,14 @@ bool has_job_control(const GuardedCommand& command) {
 
 void CtrlCWitness::start() {
     if (is_ignored(SIGINT) || std::exchange(was_started_, true)) return;
+    const std::span<char> title = room_for_title();
     // It must survive whatever is sent to the group, from its first instruction on.
     sigset_t all, before;
     sigfillset(&all);
     (void)::pthread_sigmask(SIG_SETMASK, &all, &before);
     const pid_t parent = ::getpid();
     pid_ = ::fork();
-    if (pid_ == 0) await_ctrl_c(parent, command_.pid());
+    if (pid_ == 0) await_ctrl_c(parent, command_.pid(), title);
     (void)::pthread_sigmask(SIG_SETMASK, &before, nullptr);
     if (pid_ > 0) (void)::setpgid(pid_, command_.pid());
 }
