@@ -87,6 +87,25 @@ def test_a_nearly_full_cache_is_measured_only_with_few_names():
         assert evicted_keys(server) == 0
 
 
+def test_a_cache_needs_room_for_larger_hash_tables_only_if_the_run_can_double_them():
+    with Server("--maxmemory-policy", "volatile-lru") as server:
+        server.command("EVAL", "for i = 1, 2^17 - 1000 do redis.call('SET', i, 1, 'EX', 3600) end", 0)
+        leave_free(server, 3_000_000)
+        assert bench(server.uri, "--cycles 100").returncode == 0
+        ended = bench(server.uri, "--cycles 2000")
+        assert (ended.returncode, "would evict" in ended.stderr, evicted_keys(server)) == (69, True, 0)
+
+
+@pytest.mark.parametrize("options", ["", "--reuse-names --workers 1"])
+def test_a_full_cache_gets_no_advice_that_cannot_help(options):
+    with Server("--maxmemory-policy", "allkeys-lru") as server:
+        server.command("EVAL", "for i = 1, 20000 do redis.call('SET', i, 1) end", 0)
+        leave_free(server, -200_000)
+        ended = bench(server.uri, f"--cycles 5 {options}")
+    assert ended.returncode == 69 and "raise maxmemory or measure another server" in ended.stderr
+    assert not re.search("--reuse-names|--workers", ended.stderr)
+
+
 @pytest.mark.parametrize(("cluster", "options"), [
     (False, "--workers 16"), (True, "--rate 2000"), (False, "--hold 20000 --renew --ttl 10m"),
     (False, "--hold 10000 --contended --processes 2 --ttl 10m")])

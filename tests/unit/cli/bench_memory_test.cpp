@@ -53,13 +53,29 @@ TEST_F(BenchMemory, a_run_ends_when_it_has_used_most_of_the_room_of_a_cache) {
 }
 
 TEST_F(BenchMemory, a_cache_keeps_the_room_to_double_its_hash_tables) {
-    EXPECT_FALSE(ends_at({"cache", 20'000'000, /*evicts=*/true, /*keys=*/100'000}));
-    EXPECT_TRUE(ends_at({"cache", 20'000'000, /*evicts=*/true, /*keys=*/1'000'000}));
+    EXPECT_FALSE(ends_at({"cache", 20'000'000, /*evicts=*/true, /*tables=*/{100'000, 100'000}}));
+    EXPECT_TRUE(ends_at({"cache", 20'000'000, /*evicts=*/true, {1'000'000, 1'000'000}}));
+}
+
+TEST_F(BenchMemory, a_table_needs_no_room_if_the_memory_runs_out_before_it_doubles) {
+    EXPECT_FALSE(ends_at({"cache", 5'000'000, /*evicts=*/true, {300'000, 300'000}}));
+    EXPECT_TRUE(ends_at({"cache", 5'000'000, /*evicts=*/true, {300'000, 260'000}}));
+}
+
+TEST_F(BenchMemory, a_table_needs_no_room_if_the_run_is_too_short_to_double_it) {
+    const ServerMemory cache{"cache", 5'000'000, /*evicts=*/true, {(1 << 20) - 2000}};
+    plan_.cycles = 1000;
+    EXPECT_FALSE(ends_at(cache));
+    plan_.cycles = 0;
+    plan_.rate = 100;
+    EXPECT_FALSE(ends_at(cache));
+    plan_.hold = 1000;
+    EXPECT_TRUE(ends_at(cache));
 }
 
 TEST_F(BenchMemory, a_run_that_cannot_grow_needs_only_the_room_for_its_cycles_in_a_cache) {
     plan_.reuse_names = true;
-    EXPECT_FALSE(ends_at({"cache", 500'000, /*evicts=*/true, /*keys=*/1'000'000}));
+    EXPECT_FALSE(ends_at({"cache", 500'000, /*evicts=*/true, /*tables=*/{1 << 20}}));
     EXPECT_TRUE(ends_at({"cache", 10'000, /*evicts=*/true}));
 }
 

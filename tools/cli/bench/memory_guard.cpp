@@ -1,6 +1,7 @@
 #include "tools/cli/bench/memory_guard.h"
 
 #include <algorithm>
+#include <bit>
 #include <chrono>
 #include <system_error>
 
@@ -15,8 +16,7 @@ namespace {
 constexpr std::int64_t kReserveDivisor = 16;
 /// A full cache still shows some free memory, because it evicts whole keys.
 constexpr std::int64_t kMinCacheReserve = 1'048'576;
-/// The two hash tables of a database can double in one step, and a cache then evicts to pay for it.
-constexpr std::int64_t kTableGrowthPerKey = 32;
+constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150, kLockBytes = 512;
 /// A lock, its counter and their commands.
 constexpr std::int64_t kCycleBytes = 1024;
 constexpr Nanos kMaxInterval = std::chrono::seconds(1);
@@ -24,12 +24,37 @@ constexpr Nanos kMaxInterval = std::chrono::seconds(1);
 /// Without a minimum, a few runs in a row would use up the reserve. The cycles that are in flight
 /// when the run ends still leave their counters.
 std::int64_t min_reserve(const BenchPlan& plan, std::uint64_t requested_holds) {
-    constexpr std::int64_t kForOthers = 65'536, kCounterBytes = 150, kLockBytes = 512;
     const int in_flight = plan.rate > 0 ? 1 : std::max(plan.workers, plan.threads);
     const auto processes = static_cast<std::uint64_t>(plan.processes);
     const auto next_locks = static_cast<std::int64_t>(
         std::min(processes * plan.hold - requested_holds, processes * HeldLocks::kBatch));
     return kForOthers + in_flight * kCounterBytes + next_locks * kLockBytes;
+}
+
+/// An upper bound for the keys that this workload adds to a server that has `free` bytes.
+double max_new_keys(const BenchPlan& plan, bool leaves_counters, std::int64_t free) {
+    constexpr double kMinKeyBytes = 64, kMaxKeysPerLock = 4;
+    const double fitting = static_cast<double>(free) / kMinKeyBytes;
+    const double locks = static_cast<double>(plan.hold) + std::max(plan.workers, plan.threads);
+    double keys = kMaxKeysPerLock * plan.processes * locks;
+    if (leaves_counters) {
+        if (plan.rate_to > 0 || (plan.cycles == 0 && plan.rate <= 0)) return fitting;
+        keys += static_cast<double>(plan.warmup) +
+                (plan.cycles > 0 ? static_cast<double>(plan.cycles) : plan.rate * plan.seconds);
+    }
+    return std::min(keys, fitting);
+}
+
+/// A hash table doubles in one step when its entries pass a power of two, and a cache then evicts
+/// to pay for it. Returns the bytes for the tables that `new_keys` can make double.
+std::int64_t table_growth(const ServerMemory& memory, double new_keys) {
+    constexpr std::int64_t kBytesPerEntry = 16;
+    std::int64_t bytes = 0;
+    for (const std::int64_t entries : memory.tables) {
+        const auto size = static_cast<double>(std::bit_ceil(static_cast<std::uint64_t>(entries)));
+        if (static_cast<double>(entries) + new_keys > size) bytes += entries * kBytesPerEntry;
+    }
+    return bytes;
 }
 
 /// A time in which this workload cannot use these bytes.
@@ -86,7 +111,8 @@ std::optional<Nanos> MemoryGuard::on_cache_reading(const ServerMemory& memory) {
         return memory.free < reserve ? end_run(memory) : std::nullopt;
     const Room& room =
         rooms_.try_emplace(memory.server, Room{memory.free / kReserveDivisor}).first->second;
-    reserve += std::max(room.reserve, kMinCacheReserve) + memory.keys * kTableGrowthPerKey;
+    reserve += std::max(room.reserve, kMinCacheReserve) +
+               table_growth(memory, max_new_keys(plan_, leaves_counters(), memory.free));
     if (memory.free < reserve) return end_run(memory);
     return std::min(time_to_use(plan_, taking, memory.free - reserve), kMaxInterval);
 }
@@ -115,6 +141,9 @@ bool MemoryGuard::leaves_counters() const {
 }
 
 std::string MemoryGuard::advice() const {
+    const std::int64_t for_one_worker = kForOthers + kCounterBytes + kCycleBytes * plan_.processes;
+    if (nearly_full_->evicts && nearly_full_->free < for_one_worker)
+        return "not even one worker fits, so raise maxmemory or measure another server";
     if (!leaves_counters() && plan_.hold == 0)
         return "each worker needs some memory, so lower --workers or raise maxmemory";
     if (!leaves_counters()) return "each held lock takes memory, so lower --hold";

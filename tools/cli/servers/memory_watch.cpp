@@ -34,14 +34,17 @@ std::optional<ServerMemory> memory_in(std::string_view info, const std::string& 
                         !policy.empty() && policy != "noeviction"};
 }
 
-/// `info` has lines such as "db0:keys=12,expires=3".
-std::int64_t keys_in(std::string_view info) {
-    std::int64_t keys = 0;
+/// `info` has lines such as "db0:keys=12,expires=3,avg_ttl=0".
+std::vector<std::int64_t> tables_in(std::string_view info) {
+    std::vector<std::int64_t> tables;
     for (const std::string_view line : split(info, '\n')) {
         if (!line.starts_with("db")) continue;
-        keys += parse_number<std::uint32_t>(cut(cut(line, '=').after, ',').before).value_or(0);
+        for (const std::string_view field : split(cut(line, ':').after, ',')) {
+            if (field.starts_with("keys=") || field.starts_with("expires="))
+                tables.push_back(parse_number<std::uint32_t>(cut(field, '=').after).value_or(0));
+        }
     }
-    return keys;
+    return tables;
 }
 
 /// Reads one server.
@@ -66,11 +69,11 @@ class MemoryReader final : private nodes::QuestionEvents {
     void on_connected() override { ask(); }
     void on_answer(std::size_t index, const resp::Value& reply) override {
         if (index == 0) {
-            keys_ = keys_in(reply.text);
+            tables_ = tables_in(reply.text);
             return;
         }
         auto memory = memory_in(reply.text, label());
-        if (memory) memory->keys = keys_;
+        if (memory) memory->tables = tables_;
         std::optional<Nanos> next = memory ? on_reading_(*memory) : std::nullopt;
         if (nodes::is_unavailable(reply.text)) next = kMemoryRetry;
         state_ = next ? State::reading : State::done;
@@ -88,7 +91,7 @@ class MemoryReader final : private nodes::QuestionEvents {
     nodes::RedisQuestions questions_;
     env::TimerOf<&MemoryReader::ask> alarm_{*this};
     State state_ = State::connecting;
-    std::int64_t keys_ = 0;
+    std::vector<std::int64_t> tables_;
 };
 
 /// Keeps a reader on each primary of one node, also after a failover.

@@ -16,7 +16,8 @@ struct ServerMemory {
     std::string server;
     std::int64_t free = 0;  ///< The bytes below maxmemory. It is negative above it.
     bool evicts = false;
-    std::int64_t keys = 0;  ///< In all databases.
+    /// The entries of each hash table. A database has one for its keys, and one for their TTLs.
+    std::vector<std::int64_t> tables{};
 };
 
 class MemoryWatch {
