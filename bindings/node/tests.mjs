@@ -8,6 +8,7 @@ import { createConnection } from 'node:net'
 import { after, before, test } from 'node:test'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
+import { runInNewContext } from 'node:vm'
 import { connect, LockError } from 'quorumlock'
 
 // ---- servers ----
@@ -549,13 +550,13 @@ test('work that goes on after the release, and events that do not exist, warn', 
 /** Ways to return the promise of `step()` without awaiting it. */
 const lists = {
   array: (step) => [step()],
-  'after other items': (step) => [...Array(100).fill(null), step()],
+  'after other items': (step) => [...Array(5000).fill(null), undefined, ...Array.from({ length: 5000 }, () => []), step()],
+  sparse: (step) => Object.assign([], { [2 ** 32 - 2]: step() }),
+  'in the last of many lists': (step) => [...Array.from({ length: 2000 }, () => [[Promise.resolve()]]), [[step()]]],
+  'of another realm': (step) => [runInNewContext('(async (step) => { await step() })')(step)],
   'after a rejection': (step) => [Promise.reject(new Error('no mail server')), step()],
   nested: (step) => [[], [[step()]]],
   'in the value of a promise': (step) => [sleep(1).then(() => [step()])],
-  set: (step) => new Set([step()]),
-  map: (step) => new Map([['a', step()]]),
-  thenable: (step) => [{ then: (...reactions) => step().then(...reactions) }],
   growing: (step) => {
     const list = [sleep(1).then(() => { list.push(step()) })]
     return list
@@ -581,16 +582,47 @@ test('using() and once() keep the lock for a list of promises, and fail with it'
     await failsUnder((work) => locks.using('list', { wait: 20_000 }, work), list, kind)
     await failsUnder((job) => locks.once('list job', 60_000, job), list, kind)
   }
-  await failsUnder((job) => locks.once('list job', 60_000, job), (step) => [{ sent: step() }], 'object')
+  for (const wrap of [(sent) => [{ sent }], (sent) => new Set([sent]), (sent) => new Map([['a', sent]])]) {
+    await failsUnder((job) => locks.once('list job', 60_000, job), (step) => wrap(step()), String(wrap))
+  }
   assert((await locks.once('list job', 60_000, (lock) => [sleep(1, lock)])).ran)
   assert(!(await locks.once('list job', 60_000, assert.fail)).ran)
 })
 
-test('using() returns its list, runs a query in it once, and leaves a promise in an object alone', async () => {
-  let runs = 0
-  const list = [sleep(1, 'a'), { then: (resolve) => resolve(++runs) }, { later: new Promise(() => {}) }]
-  assert.equal(await locks.using('returned list', () => list), list)
-  assert.deepEqual((await Promise.all(list)).slice(0, 2), ['a', 1])
+test('a query is run only if it is the result itself', async () => {
+  let reads = 0
+  class Lazy extends Promise { then() { assert.fail('the query has run') } }
+  const query = { get then() { reads++; return (resolve) => resolve('rows') } }
+  const list = [sleep(1), query, new Lazy(() => {})]
+  assert.equal(await locks.using('query', () => list), list)
+  assert((await locks.once('query job', 60_000, () => ({ query, list }))).ran)
+  assert.equal(reads, 0)
+  assert.equal(list[1], query)
+  assert.equal(await locks.using('query', () => query), 'rows')
+
+  const { promise, resolve } = Promise.withResolvers()
+  await using election = locks.elect('query leader').on('elected', () => ({ then: (done) => done(resolve(election.leads)) }))
+  assert(await promise)
+})
+
+test('using() leaves the promises in an object, a Map or a Set alone, and opens no Proxy', async () => {
+  const old = Promise.reject(new Error('handled long ago'))
+  old.catch(() => {})
+  const { proxy, revoke } = Proxy.revocable([], {})
+  revoke()
+  for (const data of [{ old }, new Map([['a', old]]), new Set([old]), [new Set([old])], [proxy]]) {
+    assert.equal(await locks.using('data', () => data), data)
+  }
+  assert((await locks.once('data job', 60_000, () => [proxy])).ran)
+})
+
+test('only a sample of a large result is searched', async () => {
+  let opened = 0
+  const row = () => Object.defineProperty([], 0, { get: () => ++opened })
+  const rows = Array.from({ length: 5000 }, row)
+  await locks.using('rows', () => [Promise.resolve(rows)])
+  assert((await locks.once('rows job', 60_000, () => ({ rows }))).ran)
+  assert(opened > 0 && opened < 1000, `${opened} reads`)
 })
 
 test('a list of promises from a listener keeps the lock of its term', async () => {
