@@ -210,7 +210,8 @@ def cyclic(item):
 SHAPES = {
     "alone": lambda item: item,
     "list": lambda item: [item],
-    "after other items": lambda item: [*[None] * 100, item],
+    "after other items": lambda item: [*[None] * 2000, *([] for _ in range(2000)), item],
+    "after a table": lambda item: {"rows": [[] for _ in range(2000)], "work": [item]},
     "nested": lambda item: [[], ({item},)],
     "key": lambda item: {item: "label"},
     "value": lambda item: {"label": item},
@@ -240,6 +241,28 @@ def test_returned_tasks_run_under_the_lock_and_fail_the_call(locks, call, make):
     with pytest.raises(ZeroDivisionError):
         asyncio.run(call(locks, lambda: make(asyncio.create_task(step()))))
     assert len(holders) == 1 and holders[0] and "succeeded" not in outcomes(locks)
+
+
+@each_call
+def test_all_of_many_nested_tasks_are_awaited(locks, call):
+    def make():
+        last = asyncio.create_task(as_async(lambda: 1 / 0)())
+        return [{"tasks": [each]} for each in [*(done(asyncio.Future()) for _ in range(1100)), last]]
+
+    with pytest.raises(ZeroDivisionError):
+        asyncio.run(call(locks, make))
+
+
+@pytest.mark.parametrize("call", [
+    lambda locks, rows: locks.once("job", 60, lambda: rows),
+    *(lambda locks, rows, each=each: asyncio.run(each(locks, lambda: rows)) for each in CALLS.values()),
+    lambda locks, rows: asyncio.run(locks.aonce("job", 60, lambda: [asyncio.create_task(asyncio.sleep(0, rows))])),
+])
+def test_only_a_sample_of_a_large_result_is_searched(locks, monkeypatch, call):
+    opened, items = [], quorumlock._futures._items
+    monkeypatch.setattr(quorumlock._futures, "_items", lambda each: opened.append(each) or items(each))
+    assert call(locks, [{"id": each, "tags": []} for each in range(5000)])
+    assert 0 < len(opened) < 1000
 
 
 def test_tasks_that_succeed_count_and_are_returned(locks):

@@ -27,7 +27,7 @@ from ._mistakes import (
     warn_caller,
 )
 from ._receiver import Receiver
-from ._results import MAX_ITEMS, check_result
+from ._results import check_result
 
 _entering = threading.local()
 
@@ -369,7 +369,7 @@ class Decorator:
             async with start(arguments, keywords):
                 result = await function(*arguments, **keywords)
                 # Tasks that have all ended are data, such as the result of asyncio.wait().
-                if not all(each.done() for each in tasks_in(result, MAX_ITEMS)):
+                if not all(each.done() for each in tasks_in(result)):
                     await await_tasks([result])
                 return checked(result, None)
 

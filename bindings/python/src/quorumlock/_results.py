@@ -13,7 +13,7 @@ _WORK = (Future, asyncio.Future, CoroutineType, GeneratorType, AsyncGeneratorTyp
 # Most results consist of these types, which need no slower test.
 _VALUES = frozenset((type(None), bool, int, float, str, bytes))
 _COLLECTIONS = frozenset((list, tuple, set, frozenset, dict))
-MAX_ITEMS = 32  # The check runs under the lock, so its time must not grow with the result.
+_MAX_ITEMS = 32  # The check runs under the lock, so its time must not grow with the result.
 
 
 class Unfinished(NamedTuple):
@@ -71,7 +71,7 @@ def _unfinished(result: Any, depth: int) -> Unfinished | None:
     return first._replace(started=any(each is None or each.started for each in found))
 
 
-def _first_items(result: Any, count: int | None = MAX_ITEMS) -> list[object]:
+def _first_items(result: Any, count: int | None = _MAX_ITEMS) -> list[object]:
     """A subclass of a collection may be lazy. A key that is not work is only a label."""
     try:
         if type(result) is dict:
