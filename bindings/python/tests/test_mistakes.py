@@ -44,9 +44,7 @@ def own_locks():
     "if locks.try_acquire(*['a']) is not None: pass",
     "while locks.try_acquire('a') is None: pass",
     "got = (locks\n.try_acquire('a') != None)",
-    "got = bool(locks.try_acquire('a'))",
-    "if all(locks.try_acquire(each) for each in 'a'): pass",
-    "if wrapped(): pass",
+    "if kept or locks.try_acquire('a'): pass",
     "if locks.acquire('a').get(): pass",
     "if await locks.acquire('a'): pass",
     "if await locks.atry_acquire('a'): pass",
@@ -79,6 +77,38 @@ def test_a_refusal_that_nothing_checks_raises(own_locks, line):
             run_line(own_locks, line)
         assert run_line(own_locks, f"if not {line}: kept.append('refused')") == ["refused"]
         assert run_line(own_locks, "kept.append(await asyncio.create_task(locks.atry_acquire('a')))") == [None]
+
+
+def test_a_refusal_raises_if_nothing_can_ask_the_mutex(own_locks):
+    mutex = own_locks.lock("a")
+    with own_locks.acquire("a"), pytest.raises(TypeError, match="nothing checks"):
+        mutex.acquire(blocking=False)
+        mutex.release()
+
+
+@pytest.mark.parametrize(("line", "warning"), [
+    ("kept.append(bool(locks.try_acquire('a')))", "released at once"),
+    ("kept.append(all(locks.try_acquire(each) for each in 'a'))", "released at once"),
+    ("if wrapped(): kept.append(True)", "released at once"),
+    ("held = {'a': wrapped()}\n    if held.pop('a', None): kept.append(True)", "released at once"),
+    ("mutex = lambda: locks.lock('a')\n    if mutex():\n        with mutex(): kept.append(True)", "did not acquire"),
+    ("lock = wrapped()\n    mutex = locks.lock('a')\n    mutex.acquire(False)\n    kept.append(not mutex.owned())", "nothing checks"),
+    ("lock = wrapped()\n    mutex = locks.lock('a')\n    mutex.acquire(False)\n    kept.append(mutex)", "nothing checks"),
+    ("lock = wrapped()\n    kept.append(locks.lock('a'))\n    kept[0].acquire(False)", "nothing checks"),
+])
+def test_code_that_may_be_right_only_warns(own_locks, line, warning):
+    with pytest.warns(RuntimeWarning, match=warning):
+        [result] = run_line(own_locks, line)
+    assert result is True or isinstance(result, quorumlock.Mutex)
+
+
+@pytest.mark.parametrize("method", ["try_acquire", "acquire", "lock"])
+def test_yield_from_passes_locks_on(own_locks, method):
+    def each_lock():
+        yield from map(getattr(own_locks, method), "ab")
+
+    with contextlib.ExitStack() as stack:
+        assert [stack.enter_context(each).held() for each in each_lock()] == [True, True]
 
 
 @pytest.mark.parametrize("line", [

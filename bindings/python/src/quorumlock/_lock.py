@@ -236,9 +236,7 @@ class Lock(_c.Unique):
         """The same as held()."""
         if not _c.held(self._lock):
             return False
-        if _bytecode.tests_temporary(sys.getrefcount(self), self, caller := sys._getframe().f_back):
-            self._refuse()
-        self._warn_if_dropped(caller, whole_line=False)
+        self._warn_if_dropped(sys._getframe().f_back, whole_line=False)
         return True
 
     def _refuse(self) -> NoReturn:
@@ -462,8 +460,8 @@ class Acquire(_c.Unique):
         return name is not None
 
     def _return_to(self, caller: FrameType | None, method: str) -> Acquire:
-        """Raises if the caller of `method` would never use this object."""
-        if drops_result(caller, method):
+        """Raises if the caller of `method` would never use this object. __bool__() has better advice for an `if`."""
+        if caller is not None and drops_result(caller, method) and not _bytecode.tests_truth(caller):
             self.__class__ = Acquire  # pyright: ignore[reportAttributeAccessIssue]
             raise TypeError(self._unused_message(method))
         return self

@@ -77,12 +77,14 @@ def warn_if_slow(
         raise
 
 
-def check_result_is_used(caller: FrameType | None, method: str, message: Callable[[str], str], name: str) -> None:
+def check_result_is_used(
+    caller: FrameType | None, method: str, message: Callable[[str], str], name: str, certain: Callable[[], bool] = lambda: True
+) -> None:
     """Raises if `caller` discards the result of `method`. If another function is in between and may keep it,
-    this only warns, once for each line."""
+    or the mistake is not `certain`, this only warns, once for each line."""
     if caller is None or not _bytecode.discards(caller) or (key := (caller.f_code, caller.f_lasti)) in _reported:
         return
-    if _bytecode.awaits(caller) or _bytecode.calls(caller, method):
+    if drops_result(caller, method) and certain():
         raise TypeError(message(name))
     place = caller.f_code.co_filename, caller.f_lineno
     module = caller.f_globals.get("__name__", "<string>")
@@ -92,9 +94,7 @@ def check_result_is_used(caller: FrameType | None, method: str, message: Callabl
 
 def drops_result(caller: FrameType | None, method: str) -> bool:
     """True if it is certain that nothing will keep the result of `method`."""
-    if caller is None or not (_bytecode.discards(caller) or _bytecode.only_tests_for_none(caller)):
-        return False
-    return _bytecode.awaits(caller) or _bytecode.calls(caller, method)
+    return caller is not None and _bytecode.drops(caller) and (_bytecode.awaits(caller) or _bytecode.calls(caller, method))
 
 
 def check_runs_when_called(function: object) -> None:

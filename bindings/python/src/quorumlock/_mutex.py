@@ -7,6 +7,7 @@ import threading
 import warnings
 import weakref
 from inspect import iscoroutinefunction
+from types import CodeType
 from typing import TYPE_CHECKING, Any, Callable, NoReturn, cast
 
 from . import _bytecode, _c
@@ -89,22 +90,28 @@ class Mutex(_c.Unique):
         self._reentrant, self._start, self._connect = reentrant, start, connect
         self._used = False
         self._made_in = None if (loop := running_loop()) is None else weakref.ref(loop)
+        self._made_at: tuple[CodeType, int] | None = None  # The program's call that has returned this object.
         self._reminder: _Reminder | None = None
 
     def acquire(self, blocking: bool = True, timeout: Time = -1) -> bool:
         """Returns True when you hold the lock, or False if you have not got it after `timeout`
         (-1: no limit). It never gives up early, and may take 10 ms longer. False can also mean that
         the servers have not replied yet, so use blocking=False instead of a timeout near one round
-        trip. Raises NoQuorum if too few servers reply, and TypeError instead of a False that you discard."""
+        trip. Raises NoQuorum if too few servers reply. If you discard a False, you get a warning, or a TypeError
+        if your code has no way to notice the refusal."""
         if not typed("blocking", blocking, bool, int) and timeout != -1:
             raise InvalidArgument("can't specify a timeout for a non-blocking call")
         wait = 0 if not blocking else None if timeout == -1 else timeout
         try:
             self._take(wait, None)
         except (Contended, TimedOut):
-            check_result_is_used(sys._getframe().f_back, "acquire", refused_message, self.name)
+            check_result_is_used(sys._getframe().f_back, "acquire", refused_message, self.name, self._is_never_asked)
             return False
         return True
+
+    def _is_never_asked(self) -> bool:
+        """Otherwise the program may learn of a refusal from owned()."""
+        return self._made_at is not None and _bytecode.only_uses(("acquire", "release"), *self._made_at)
 
     def release(self) -> None:
         """Raises RuntimeError if you have not acquired the lock, and LockLost if it was lost."""
@@ -146,8 +153,6 @@ class Mutex(_c.Unique):
 
     def __bool__(self) -> bool:
         """True, as a threading.Lock is. In redlock-py, `if dlm.lock(name, ttl):` has the lock."""
-        if not self._used and _bytecode.tests_temporary(sys.getrefcount(self), self, sys._getframe().f_back):
-            raise TypeError(unused_mutex_message(self.name))
         if not self._used and self._reminder is None:
             self._reminder = _Reminder(self.name)
         return True
