@@ -56,6 +56,24 @@ def test_the_exit_flushes_a_file_although_the_frames_of_a_thread_are_left(server
     assert (tmp_path / "report").read_text() == "total: 42"
 
 
+@pytest.mark.parametrize(("function", "released"), [
+    ("on_term=lambda term, stop: leads.set() or stop.wait()", True), ("on_elected=lambda term: leads.set()", False),
+])
+def test_the_exit_releases_a_term_early_only_if_on_term_has_returned(servers, name, function, released):
+    program = f"""
+leads = threading.Event()
+election = locks.elect(name, {function})
+assert leads.wait(30)
+def look():
+    other, end = quorumlock.connect(uris), time.monotonic() + 30 * {released}
+    while (holder := other.inspect(name).holder) and time.monotonic() < end:
+        time.sleep(0.01)
+    print(holder is None)
+later.append(look)
+"""
+    assert run_python(START + program, servers.uris, name, "") == (f"{released}\n", "")
+
+
 APPLICATION = """
 import ctypes, linecache, sys, threading, time, types
 at_shutdown, stopped = [], []

@@ -161,9 +161,11 @@ class Election(_c.Unique):
                 pass
         finally:  # Also after sys.exit() in a function, which ends only this thread.
             self.resign()
-            # If the process stops, other threads may still be in a leader's step. The exit releases the lock.
             if not (self._is_parents() or thread.ending.is_set() or _exit.exiting):
                 self._release()
+            elif self._on_term is not None and not self._is_parents():
+                # The exit awaits this release. Without on_term, other threads may still be in a leader's step.
+                _c.resign(self._election)
 
     def _follow(self, thread: _threads.Daemon) -> bool:
         """Handles one event. Returns False if the election has ended."""
