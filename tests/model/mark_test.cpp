@@ -343,11 +343,11 @@ TEST(MarkModel, G10_a_healthy_server_is_never_quarantined) {
 }
 
 TEST(MarkModel, G10_an_old_snapshot_warns_programs_that_start_later) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot}, 1957336);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot}, 1988298);
 }
 
 TEST(FullMarkModel, G10_also_after_two_restarts) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .faults = 2}, 18765390);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .faults = 2}, 20067223);
 }
 
 TEST(MarkModel, G10_a_failover_may_lose_locks) {
@@ -355,9 +355,9 @@ TEST(MarkModel, G10_a_failover_may_lose_locks) {
 }
 
 TEST(FullMarkModel, G10_a_quarantine_outlasts_its_mark) {
-    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .loses_marks = true}, 10770211);
+    expect_holds<MarkWorld>(MarkRules{.fault = Fault::old_snapshot, .loses_marks = true}, 9180141);
     expect_holds<MarkWorld>(MarkRules{.fault = Fault::lossy_failover, .loses_marks = true},
-                            5443270);
+                            5228185);
 }
 
 TEST(MarkModel, G10_that_needs_the_memos) {
@@ -367,7 +367,7 @@ TEST(MarkModel, G10_that_needs_the_memos) {
 
 TEST(FullMarkModel, G10_a_small_max_ttl_shortens_no_other_programs_quarantine) {
     MarkRules rules{.fault = Fault::old_snapshot, .has_onlooker = true};
-    expect_holds<MarkWorld>(rules, 6034954);
+    expect_holds<MarkWorld>(rules, 6293197);
     rules.keeps_old_losses = false;
     EXPECT_EQ(finding_of(rules), "two programs hold the lock");
 }
@@ -375,7 +375,7 @@ TEST(FullMarkModel, G10_a_small_max_ttl_shortens_no_other_programs_quarantine) {
 TEST(MarkModel, G10_the_former_primary_needs_more_time) {
     MarkRules rules{
         .fault = Fault::lossy_failover, .former_primary_grants = true, .holders_continue = false};
-    expect_holds<MarkWorld>(rules, 2487989);
+    expect_holds<MarkWorld>(rules, 2514519);
     rules.adds_time_for_former_primary = false;
     EXPECT_EQ(finding_of(rules), "two programs hold the lock");
 }
@@ -408,7 +408,7 @@ TEST(MarkModel, G11_an_empty_server_that_nobody_remembers_looks_new) {
 TEST(MarkModel, G7_no_lock_is_restored_after_another_holder) {
     expect_holds<MarkWorld>(
         MarkRules{.fault = Fault::empty_restart, .is_impatient = true, .allows_overlaps = true},
-        1058269);
+        1036387);
 }
 
 TEST(MarkModel, G7_that_needs_the_flag_of_the_mark) {
