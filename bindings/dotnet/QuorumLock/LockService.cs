@@ -92,6 +92,15 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         if (BeginClose() is { } closing) EndClose(Ticket.Wait(closing));
     }
 
+    /// <summary>
+    /// Like <see cref="DisposeAsync"/>, but it releases the locks of all handles and functions at once, even if your code still uses
+    /// them. Call it only when that work has stopped for good, as at the end of a test.
+    /// </summary>
+    public async ValueTask CloseNowAsync()
+    {
+        if (BeginClose(ql_close_now) is { } closing) EndClose(await Ticket.WaitAsync(closing).ConfigureAwait(false));
+    }
+
     internal void Warn(string message) => Report(new LockEvent(LockEventKind.Warning, LockEventLevel.Warning, null, message));
 
     /// <summary>Runs the program's callbacks, whose exceptions have no caller to go to.</summary>
@@ -106,12 +115,14 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
         AppDomain.CurrentDomain.UnhandledException += (_, _) => ql_await_background_releases();
     }
 
-    private nint? BeginClose()
+    private nint? BeginClose() => BeginClose(Host?.IsClosing() == true ? ql_close_for_host : ql_close);
+
+    private nint? BeginClose(Func<ServicePointer, nint> close)
     {
         disposed = true;
         try
         {
-            return Host?.IsClosing() == true ? ql_close_for_host(service) : ql_close(service);
+            return close(service);
         }
         catch (ObjectDisposedException)
         {

@@ -315,6 +315,14 @@ public final class LockService implements AutoCloseable {
         connection.close(Native::qlCloseForHost);
     }
 
+    /**
+     * Like {@link #close()}, but it releases all locks at once, even if your code still uses them. Call it only when that work has
+     * stopped for good, as at the end of a test.
+     */
+    public void closeNow() {
+        connection.close(Native::qlCloseNow);
+    }
+
     private <T> T call(LongUnaryOperator operation, LongFunction<T> read) {
         return tickets.await(service.start(operation), read);
     }
