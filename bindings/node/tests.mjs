@@ -294,7 +294,7 @@ test('a disposed lock is released once, and a lost one is an error', async () =>
 })
 
 test('the signal of a lost lock has the reason', async () => {
-  const lock = await patient.acquire('signal', { ttl: 300, wait: 20_000 })
+  const lock = await patient.acquire('signal', { ttl: 300, wait: 20_000, renew: false })
   if (!lock.signal.aborted) await once(lock.signal, 'abort')
   code('lost')(lock.signal.reason)
   const released = await patient.acquire('signal', { ttl: 1000, wait: 20_000 })
@@ -456,7 +456,7 @@ test('locks and elections stay usable after their service has ended', async () =
   const [released, kept] = [await own.acquire('a'), await own.acquire('b')]
   const election = own.elect('c')
   await Promise.all([once(election, 'elected'), released.release()])
-  await own.close()
+  await own.closeNow()
   await election.resign()
   await released[dispose]()
   await assert.rejects(kept[dispose](), code('closed'))

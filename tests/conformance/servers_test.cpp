@@ -54,7 +54,7 @@ TEST_P(ServerTest, nodes_report_what_server_they_are) {
 
 TEST_P(ServerTest, close_leaves_no_key_behind) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});
-    EXPECT_TRUE(is_ok(service().close().get()));
+    EXPECT_TRUE(is_ok(service().close_now().get()));
     for (const auto& server : servers()) EXPECT_EQ(server->command({"EXISTS", "r"}), "0");
 }
 

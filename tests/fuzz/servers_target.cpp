@@ -174,7 +174,7 @@ class World {
         options.fence = how % 2 == 0;
         if (how / 2 % 2 == 1) options.wait = 700ms;
         // A lease of 10 ms is renewed 400 times a second: nothing is learned from the most of it.
-        if (how / 4 % 2 == 1 && options.ttl >= 300ms) options.renew = true;
+        options.renew = how / 4 % 2 == 1 && options.ttl >= 300ms;
         const std::string resource = name(input);
         // Its connections, its wait, and a round that has begun before that with two questions.
         const Nanos bound = 1s + options.wait + 2 * kNodeTimeout;

@@ -57,8 +57,9 @@ class ServiceWorld {
         if (time > Nanos{0}) env.advance(time);
         return operation.get();
     }
+    /// The lock is not renewed, so the nodes get only the requests that the test causes.
     Result<Lock> try_acquire(const std::string& resource, Nanos ttl = 1s) {
-        return after(Nanos{0}, locks->try_acquire(resource, {.ttl = ttl}));
+        return after(Nanos{0}, locks->try_acquire(resource, {.ttl = ttl, .renew = false}));
     }
 
     void set_all(ScriptedNode::Mode mode) { scripted.set_all(mode); }

@@ -143,7 +143,7 @@ void Stress::extend_and_forget(Id id) {
 }
 
 void Stress::lose(Id id) {
-    auto lock = service_->acquire("lost" + std::to_string(id), {.ttl = 10ms}).get();
+    auto lock = service_->acquire("lost" + std::to_string(id), {.ttl = 10ms, .renew = false}).get();
     if (lock) {
         std::atomic<int> notified{0};
         std::stop_callback on_loss(lock->lost(), [&] {

@@ -21,7 +21,8 @@ class Waiters {
         world.open();
     }
     Operation<Lock>& wait(Nanos longest = std::chrono::minutes(10), std::stop_token stop = {}) {
-        all.push_back(world.locks->acquire("r", {.ttl = kTtl, .wait = longest}, std::move(stop)));
+        all.push_back(world.locks->acquire("r", {.ttl = kTtl, .wait = longest, .renew = false},
+                                           std::move(stop)));
         world.env.run();
         return all.back();
     }

@@ -74,7 +74,7 @@ internal static class HandleTests
         await Task.Run(async () => { await locks.AcquireAsync("forgotten", new LockOptions { Ttl = TimeSpan.FromMinutes(10) }); });
         await Until(() => Collect() && log.Any(what => what.Message.StartsWith("forgotten: ", StringComparison.Ordinal)));
         True(!await IsFree(locks, "forgotten") && !log.Any(what => what.Message.Contains("watched")));
-        await locks.DisposeAsync();
+        await locks.CloseNowAsync();
         await Cancellation(watched).WaitAsync(Patience);
     }
 

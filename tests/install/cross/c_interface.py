@@ -71,8 +71,8 @@ class Client:
         self.message = self.text("ql_message", ticket)
         return self.text("ql_code_name", self.number("ql_result", ticket))
 
-    def acquire(self, name, ttl=0, wait=0, renew=False, slots=0, shared=False, **rest):
-        options = acquire_options(ttl, wait, renew, slots, shared, rest.get("permits", 0))
+    def acquire(self, name, ttl=0, wait=0, renew=None, slots=0, shared=False, **rest):
+        options = acquire_options(ttl, wait, {None: 0, True: 1, False: RENEW_OFF}[renew], slots, shared, rest.get("permits", 0))
         if isinstance(name, list):
             names = struct.pack(f"{len(name)}P", *(self.call("strdup", each) for each in name))
             ticket = self.call("ql_acquire_all", self.service, names, len(name), options)

@@ -46,8 +46,8 @@ void LongLeases::run() {
 }
 
 void LongLeases::take(int number) {
-    auto acquire =
-        service_.try_acquire(kNames + std::to_string(number % kResources), {.ttl = kLease});
+    auto acquire = service_.try_acquire(kNames + std::to_string(number % kResources),
+                                        {.ttl = kLease, .renew = false});
     if (number % 3 == 0) return;  // the acquire is dropped while it is under way
     auto lock = acquire.get();
     if (!lock) return;

@@ -67,7 +67,8 @@ TEST_F(Asio, a_future_gets_several_locks_and_a_slot) {
 
 TEST_F(Asio, a_lock_that_expired_in_the_queue_is_an_error) {
     std::optional<Errc> code;
-    locks->async_acquire("r", {.ttl = 1s}, [&](Result<Lock> lock) { code = lock.error().code(); });
+    locks->async_acquire("r", {.ttl = 1s, .renew = false},
+                         [&](Result<Lock> lock) { code = lock.error().code(); });
     settle();
     const Lock next = take("r");
     io->run();
@@ -114,7 +115,8 @@ net::awaitable<std::string> run_with_lock(AsioLocks locks, Nanos ttl, Nanos time
         if (throws) throw std::domain_error("the database is down");
         co_return std::string(lock.resource());
     };
-    const auto result = co_await locks.with_lock("r", {.ttl = ttl, .wait = 20s}, work);
+    const auto result =
+        co_await locks.with_lock("r", {.ttl = ttl, .wait = 20s, .renew = false}, work);
     if (result) co_return *result;
     co_return errc_name(result.error().code());
 }
@@ -169,7 +171,8 @@ TEST_F(Asio, a_cancelled_waiter_does_not_take_the_lock_later) {
 /// `ended` is 0 if the work ended first, and 1 if the lock did.
 net::awaitable<void> work_until_lost(AsioLocks locks, Nanos ttl, Nanos work, std::size_t& ended) {
     using namespace net::experimental::awaitable_operators;
-    const Lock lock = locks.service().acquire("r", {.ttl = ttl, .wait = 20s}).get().value();
+    const Lock lock =
+        locks.service().acquire("r", {.ttl = ttl, .wait = 20s, .renew = false}).get().value();
     net::steady_timer timer(locks.get_executor(), work);
     const auto first = co_await (timer.async_wait(net::use_awaitable) ||
                                  locks.async_lost(lock, net::use_awaitable));

@@ -194,6 +194,7 @@ class CppPlayer final : public ScenarioPlayer {
                                .fence = step.value("fence", true),
                                .shared = step.value("shared", false),
                                .label = text(step, "label")};
+        if (step.contains("renew")) options.renew = false;
         if (step.value("renew", false))
             options.renew = {time(step, "renew_every"), time(step, "max_hold")};
         if (step["name"].is_array()) return service_->acquire_all(step["name"], options).get();

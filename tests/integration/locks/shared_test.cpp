@@ -100,7 +100,10 @@ class SharedTest : public FiveRedis {
             Hold hold{};
             hold.reads = random() % 4 != 0;
             auto lock =
-                service.acquire("r", {.ttl = kTurnTtl, .wait = 1s, .shared = hold.reads}).get();
+                service
+                    .acquire("r",
+                             {.ttl = kTurnTtl, .wait = 1s, .renew = false, .shared = hold.reads})
+                    .get();
             hold.begin = now();
             if (!lock) {
                 const Errc why = lock.error().code();

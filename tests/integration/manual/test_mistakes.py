@@ -119,7 +119,7 @@ AT_RUN_TIME = [
     ('auto lock = locks.acquire("taken").as_future(); lock.wait();', "never looked at the result"),
     ('auto own = LockService::open("memory:", {.node_timeout = 20s}).value(); auto lock = own.acquire("a").get();'
      "own = std::move(locks);", "its LockService was destroyed"),
-    ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get();'
+    ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s, .renew = false}).get();'
      "while (lock->held()) std::this_thread::sleep_for(10ms);"
      '(void)locks.inspect("a").get(); (void)locks.inspect("a").get();', "set the option renew"),
     ('locks.acquire("a").then([](auto) {}); (void)locks.inspect("a").as_future().get();', "never looked at the result"),
@@ -269,7 +269,7 @@ class TestC:
         ('t = ql_acquire(locks, "taken", NULL); if (ql_wait(t, -1)) puts("work"); ql_ticket_free(t);', "without ql_take"),
         ('t = ql_acquire(locks, "a", NULL); ql_wait(t, -1); int ok = ql_result(t) == QL_OK; ql_ticket_free(t);'
          'if (ok) puts("work");', "without ql_take"),
-        ('options.ttl = 300; options.wait = 20000; t = ql_acquire(locks, "a", &options); ql_wait(t, -1);'
+        ('options.ttl = 300; options.wait = 20000; options.renew = QL_RENEW_OFF; t = ql_acquire(locks, "a", &options); ql_wait(t, -1);'
          'ql_lock *lock = ql_take_lock(t); ql_wait(ql_lost(lock), -1);', 'the lock "a" was lost'),
         ('ql_acquire(locks, "a", NULL); puts("work");', "nobody took the result"),
         ('t = ql_acquire(locks, "taken", NULL); ql_wait(t, -1); if (ql_take_lock(t)) return 1;', "^$"),

@@ -102,7 +102,7 @@ TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
     uv_timer_start(
         &timer,
         [](uv_timer_t* later) {
-            static_cast<LockService*>(later->data)->close().then([](Result<void>) {});
+            static_cast<LockService*>(later->data)->close_now().then([](Result<void>) {});
             uv_close(reinterpret_cast<uv_handle_t*>(later), nullptr);
         },
         2000, 0);
@@ -114,7 +114,7 @@ TEST_F(CallerLoopTest, the_loop_renews_a_lock_until_the_service_is_closed) {
 
 TEST_F(CallerLoopTest, waiting_and_contention_work_in_the_loop) {
     open(for_short_ttls());
-    std::optional<Lock> first = acquire("r", {.ttl = 1s});
+    std::optional<Lock> first = acquire("r", {.ttl = 1s, .renew = false});
     std::optional<Lock> second = acquire("r", {.ttl = kLongTtl, .wait = 60s});
     ASSERT_TRUE(first && second);
     EXPECT_FALSE(first->held());
@@ -165,7 +165,7 @@ TEST_F(CallerLoopTest, close_does_not_block_and_completes_in_the_loop) {
     service_->acquire("r", {.ttl = kLongTtl, .wait = 60s}).then([&](Result<Lock> lock) {
         waiter_closed = bool(fails_with(Errc::closed, lock));
     });
-    service_->close().then([&](Result<void> result) { closed = result.has_value(); });
+    service_->close_now().then([&](Result<void> result) { closed = result.has_value(); });
     EXPECT_FALSE(closed);
     run();
     EXPECT_TRUE(closed);
@@ -181,7 +181,7 @@ TEST_F(CallerLoopTest, after_close_every_call_answers_closed_without_the_loop) {
     open();
     std::optional<Lock> kept = acquire("r", {.ttl = kLongTtl});
     ASSERT_TRUE(kept.has_value());
-    service_->close().then([](Result<void> result) { EXPECT_TRUE(is_ok(result)); });
+    service_->close_now().then([](Result<void> result) { EXPECT_TRUE(is_ok(result)); });
     run();
     EXPECT_TRUE(fails_with(Errc::closed, service_->acquire("x").get()));
     EXPECT_TRUE(is_ok(service_->close().get()));

@@ -83,7 +83,7 @@ TEST_P(RepairLostVotes, come_back_and_two_servers_restarted_empty_do_not_cost_th
     ServiceOptions options = for_short_ttls();
     options.max_ttl = kTtl;  // the quarantine lasts a good second longer
     LockService service = service_on(uris(), options);
-    auto lock = service.acquire("r", {.ttl = kTtl}).get();
+    auto lock = service.acquire("r", {.ttl = kTtl, .renew = false}).get();
     ASSERT_TRUE(is_ok(lock));
     ASSERT_TRUE(eventually([&] { return holding("r") == 5; }));
     ASSERT_NO_FATAL_FAILURE(lose_two(*lock));

@@ -159,6 +159,7 @@ void SimClient::acquire() {
     if (service_.options().retry_delay == Nanos(0)) {
         options.wait = std::min(options.wait, Nanos(5 * kMilli));
     }
+    options.renew = false;
     // A sidecar does not support renewal, and returns the error at once.
     if (!plan_.dapr && luck_.chance(1, 3)) {
         options.renew = true;
@@ -399,6 +400,7 @@ void SimClient::acquire_for_sure(int resource, Nanos ttl, Nanos wait, bool fence
     AcquireOptions options;
     options.ttl = ttl;
     options.wait = wait;
+    options.renew = renewal_ = false;
     options.fence = fence;
     floor_ = judge_.fences.highest(resource);
     wait_ = wait;

@@ -109,7 +109,7 @@ detail::Unawaited ClusterProgram::work() {
 
 detail::Unawaited ClusterProgram::take_each_lock() {
     ++busy_;
-    const AcquireOptions options{.wait = std::chrono::seconds(100)};
+    const AcquireOptions options{.wait = std::chrono::seconds(100), .renew = false};
     for (int index = 0; index < kPlainLocks; ++index) {
         Operation<Lock> acquiring = service_.locks().acquire(plan_.resources.at(index), options);
         const Result<Lock> lock = co_await acquiring;
@@ -154,7 +154,7 @@ void ClusterProgram::stand_for_election() {
 // ---- locks ----
 
 Task<> ClusterProgram::acquire() {
-    AcquireOptions options{.ttl = kClusterTtl, .fence = luck_.chance(3, 4)};
+    AcquireOptions options{.ttl = kClusterTtl, .renew = false, .fence = luck_.chance(3, 4)};
     options.label = judge_.labels.draw();
     if (luck_.chance(1, 3)) options.wait = Nanos(luck_.scaled(300 * kMilli, 3 * kSecond));
     if (luck_.chance(1, 2)) options.renew = Nanos(luck_.scaled(200 * kMilli, 2 * kSecond));

@@ -58,7 +58,7 @@ class AddressDrill {
     SimRedisState& state(int server) { return drill_.server(server).redis().state; }
 
     void start_program() {
-        drill_.hold(0, "first", {.ttl = kTtl});
+        drill_.hold(0, "first", {.ttl = kTtl, .renew = false});
         drill_.pass(kSecond, 20 * kSecond);
     }
 

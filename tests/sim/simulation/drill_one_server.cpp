@@ -100,7 +100,7 @@ void promote_a_late_clock(Drill& drill) {
     if (stays) {
         drill.contend(0, kOneServerTtl);
     } else {
-        drill.hold(0, Drill::kContested, {.ttl = kOneServerTtl});
+        drill.hold(0, Drill::kContested, {.ttl = kOneServerTtl, .renew = false});
     }
     drill.pass(3 * kSecond, 4 * kSecond);
     drill.server(0).crash(false);

@@ -38,7 +38,7 @@ Outcome run_proxy_drill(std::uint64_t seed, bool telling) {
             drill.server(node).redis().state.shared_database = database;
     };
     select_for_all(0);
-    drill.hold(0, Drill::kContested, {.ttl = kTtl});
+    drill.hold(0, Drill::kContested, {.ttl = kTtl, .renew = false});
     drill.pass(200 * kMilli, kSecond);
     for (int process = 1; process < kProcesses; ++process) drill.contend(process, kTtl);
     drill.pass(200 * kMilli, kSecond);

@@ -19,7 +19,8 @@ Outcome run_restart_drill(std::uint64_t seed, bool telling) {
 
     Drill drill(plan, telling);
     // Rule E8: its key on the third server outlasts the quarantine, and its validity must not.
-    drill.hold(0, Drill::kContested, {.ttl = drill.luck.chance(1, 2) ? kLongTtl : 60 * kLongTtl});
+    drill.hold(0, Drill::kContested,
+               {.ttl = drill.luck.chance(1, 2) ? kLongTtl : 60 * kLongTtl, .renew = false});
     drill.pass(200 * kMilli, kSecond);
     drill.announce("process 0 is cut off");
     for (int server = 0; server < kServers; ++server) {

@@ -201,9 +201,12 @@ class Relay final : private FaultEvents {
         const std::string name((*last_)->front().resource());
         (void)send(*last_);
         pass(1'100 * kMilli);
-        service(0).locks().acquire(name, {.ttl = Nanos(kSecond)}).then([this](Result<Lock> lock) {
-            if (!lock) drill_.verdict.report("progress", "a lock outlives its receiver's TTL");
-        });
+        service(0)
+            .locks()
+            .acquire(name, {.ttl = Nanos(kSecond), .renew = false})
+            .then([this](Result<Lock> lock) {
+                if (!lock) drill_.verdict.report("progress", "a lock outlives its receiver's TTL");
+            });
     }
 
     // ---- under all faults, safety is demanded ----
@@ -213,6 +216,7 @@ class Relay final : private FaultEvents {
         if (service(process).process().dead()) return;
         const AcquireOptions options{.ttl = any_ttl(),
                                      .wait = Nanos(luck_.between(0, 2) * kSecond),
+                                     .renew = false,
                                      .label = labels_.draw()};
         await(process, testing::acquire_kind(service(process).locks(), any_kind(), options),
               [this, process, options](Locks locks) {

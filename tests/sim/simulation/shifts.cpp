@@ -100,7 +100,8 @@ class Shifts final : private FaultEvents {
 
     /// The lock must be taken until the delay is over, and free afterwards, whatever its TTL.
     void keep_without_faults() {
-        const AcquireOptions options{.ttl = Nanos(luck_.chance(1, 2) ? kSecond : kMaxTtl)};
+        const AcquireOptions options{.ttl = Nanos(luck_.chance(1, 2) ? kSecond : kMaxTtl),
+                                     .renew = false};
         begin_shift(0, testing::LockKind::names, options, 100 * kMilli, 2 * kSecond);
         pass(1'800 * kMilli);
         begin_shift(1, testing::LockKind::plain, options, 0, 0);
@@ -142,7 +143,7 @@ class Shifts final : private FaultEvents {
     /// The lock expires before any server can keep it, so the repeated call must not succeed.
     void expire_in_an_outage() {
         pass(2 * kMaxTtl);
-        const AcquireOptions options{.ttl = Nanos(4 * kSecond)};
+        const AcquireOptions options{.ttl = Nanos(4 * kSecond), .renew = false};
         begin_shift(0, testing::LockKind::plain, options, 3'500 * kMilli, kMaxTtl);
         pass(3'400 * kMilli);
         for (const bool is_busy : {true, false}) {

@@ -54,6 +54,7 @@ void Simulation::share_places(SeveralClient& holder, SeveralClient& waiter) {
     const auto take = [](SeveralClient& client, Nanos ttl, bool& got) {
         AcquireOptions options;
         options.ttl = ttl;
+        options.renew = false;
         options.wait = Nanos(kMinute);
         client.take_place(kPlaces, options, [&got](bool place) { got = place; });
     };

@@ -121,7 +121,7 @@ class Contender {
     bool one_in(unsigned n) { return random_() % n == 0; }
 
     Result<std::vector<Lock>> acquire() {
-        const AcquireOptions options{.ttl = ttl_, .wait = kWait};
+        const AcquireOptions options{.ttl = ttl_, .wait = kWait, .renew = false};
         if (kind_ == "names:") {
             std::vector<std::string> names;
             for (unsigned i = 0; i < resources_; ++i) names.push_back("r" + std::to_string(i));

@@ -35,7 +35,7 @@ void await_write() {
 
 bool loss_on_our_thread() {
     LockService locks = LockService::open("memory:").value();
-    Lock lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s}).get().value();
+    Lock lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s, .renew = false}).get().value();
     await_write();
     return locks.acquire("b").get() && locks.close().get();
 }

@@ -349,7 +349,7 @@ TEST_F(CBinding, a_pump_that_does_not_await_the_work_ends_with_the_close) {
 TEST_F(CBinding, no_block_begins_under_a_lock_that_a_close_has_released) {
     ql_lock* const lock = take(ql_acquire(service, "a", nullptr));
     ql_ticket* const closed = ql_await_closed(service);
-    EXPECT_EQ(end(ql_close(service)), QL_OK);
+    EXPECT_EQ(end(ql_close_now(service)), QL_OK);
     EXPECT_EQ(ql_result(closed), QL_OK) << "without work, it is done first";
     ql_ticket_free(closed);
     EXPECT_EQ(ql_begin_block(lock), QL_CLOSED);

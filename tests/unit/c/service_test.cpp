@@ -55,6 +55,7 @@ TEST_F(CService, a_lock_that_ended_before_it_was_taken_is_an_error) {
     ql_acquire_options brief{};
     brief.size = sizeof brief;
     brief.ttl = 500;
+    brief.renew = QL_RENEW_OFF;
     brief.wait = 60'000;
     const std::unique_ptr<ql_ticket, Free> ticket(ql_acquire(locks.get(), "a", &brief));
     ql_wait(ticket.get(), -1);
@@ -151,6 +152,7 @@ TEST_F(CService, prints_the_first_loss_of_each_kind) {
         ql_acquire_options options{};
         options.size = sizeof options;
         options.ttl = ttl;
+        options.renew = QL_RENEW_OFF;
         ql_lock* lock = nullptr;
         while (lock == nullptr) {  // On a busy machine, a short lock may expire first.
             const std::unique_ptr<ql_ticket, Free> ticket(ql_acquire(locks.get(), name, &options));
@@ -183,6 +185,7 @@ TEST_F(CService, queues_events_until_it_is_closed) {
     ql_acquire_options brief{};
     brief.size = sizeof brief;
     brief.ttl = 200;
+    brief.renew = QL_RENEW_OFF;
     brief.wait = 60'000;
     const std::unique_ptr<ql_ticket, Free> lock(ql_acquire(own.get(), "a", &brief));
     ql_event event{};

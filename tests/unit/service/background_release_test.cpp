@@ -88,6 +88,7 @@ TEST_F(BackgroundRelease, the_exit_reports_only_the_locks_that_its_close_ends) {
     const Lock other = hold("other");
     end_block_in_disconnect();
     reconnect_during([&] { flush(Flush::at_exit); });
+    (void)world->locks->close_now();
     destroy();
     EXPECT_EQ(reports(), 0);
     EXPECT_EQ(seen->ends, (std::vector{HoldEnd::released, HoldEnd::closed}));

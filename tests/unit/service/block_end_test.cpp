@@ -140,7 +140,7 @@ TEST_F(DelayedRelease, is_finished_by_a_close_that_interrupts_its_round) {
 
 TEST_F(DelayedRelease, is_done_by_a_close_that_comes_before_its_round) {
     detail::Core::keep_for(lock, 2s);  // What release_after() does first.
-    EXPECT_EQ(outcome(world.locks->close(), 200ms), "ok");
+    EXPECT_EQ(outcome(world.locks->close_now(), 200ms), "ok");
     EXPECT_EQ(world.holding("r"), 3);
     world.env.advance(2s);
     EXPECT_EQ(world.holding("r"), 0);

@@ -106,7 +106,7 @@ TEST(service_clock, a_lock_ends_in_time_where_boottime_runs_ahead_of_monotonic) 
         EXPECT_TRUE(lock->held());
         EXPECT_GT(lock->remaining(), 1s);
         EXPECT_GE(lock->validity_end().time_since_epoch(), 24h);
-        auto brief = service.try_acquire("brief", {.ttl = 100ms}).get();
+        auto brief = service.try_acquire("brief", {.ttl = 100ms, .renew = false}).get();
         ASSERT_TRUE(is_ok(brief));
         EXPECT_TRUE(eventually([&] { return brief->lost().stop_requested(); }));
         EXPECT_FALSE(brief->held());

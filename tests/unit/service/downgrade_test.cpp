@@ -126,7 +126,8 @@ TEST_F(Downgrading, a_waiting_reader_starts_and_a_waiting_writer_does_not) {
 }
 
 TEST_F(Downgrading, the_expiry_the_renewal_and_the_report_of_a_loss_carry_on) {
-    for (const AcquireOptions& options : {AcquireOptions{.ttl = 10min}, {.renew = {0s, 590s}}}) {
+    for (const AcquireOptions& options :
+         {AcquireOptions{.ttl = 10min, .renew = false}, {.renew = {0s, 590s}}}) {
         Lock lock = take(options).value();
         const std::stop_token lost = lock.lost();
         env.advance(5min);

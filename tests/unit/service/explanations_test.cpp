@@ -86,7 +86,7 @@ TEST_F(Explanations, a_huge_wait_or_max_hold_means_forever) {
         SCOPED_TRACE(huge.count());
         const AcquireOptions options{.ttl = 1s, .wait = huge, .renew = {0s, huge}};
         const auto first = world.try_acquire("a", 3s), second = world.try_acquire("b", 3s);
-        const auto third = world.after(0s, locks.acquire_slot("s", 1, {.ttl = 3s}));
+        const auto third = world.after(0s, locks.acquire_slot("s", 1, {.ttl = 3s, .renew = false}));
         ASSERT_TRUE(first && second && third);
         auto one = locks.acquire("a", options);
         auto slot = locks.acquire_slot("s", 1, options);

@@ -153,7 +153,7 @@ TEST_F(HoldReports, a_lock_that_is_given_up_in_time_is_not_lost_on_a_busy_loop) 
     on_busy_loop(40s, [&] { EXPECT_TRUE(hand_over(lock)); });
     EXPECT_EQ(ends(), "detached;");
     lock = hold();
-    on_busy_loop(40s, [&] { (void)world.locks->close(); });
+    on_busy_loop(40s, [&] { (void)world.locks->close_now(); });
     EXPECT_EQ(ends(), "closed;");
 }
 

@@ -188,7 +188,7 @@ Result<Lock> acquire_renewed(ServiceWorld& world, Renewal renew, Nanos ttl = 3s)
     return world.after(Nanos{0}, world.locks->acquire("r", {.ttl = ttl, .renew = renew}));
 }
 
-TEST(service_renew, off_by_default) {
+TEST(service_renew, can_be_turned_off) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 3s);

@@ -108,14 +108,14 @@ class WithLock : public ::testing::Test {
 };
 
 TEST_F(WithLock, reports_that_the_lock_expired_while_the_function_ran) {
-    auto value = locks_.with_lock("r", {.ttl = 10s}, [&](Lock&) {
+    auto value = locks_.with_lock("r", {.ttl = 10s, .renew = false}, [&](Lock&) {
         time_.advance(11s);
         return 7;
     });
     ASSERT_TRUE(fails_with(Errc::lost, value));
     EXPECT_THAT(value.error().message(), HasSubstr("r: the lock was lost"));
-    EXPECT_TRUE(fails_with(
-        Errc::lost, locks_.with_lock("r", {.ttl = 10s}, [&](Lock&) { time_.advance(11s); })));
+    EXPECT_TRUE(fails_with(Errc::lost, locks_.with_lock("r", {.ttl = 10s, .renew = false},
+                                                        [&](Lock&) { time_.advance(11s); })));
 }
 
 TEST_F(WithLock, reports_that_the_servers_lost_the_lock_while_the_function_ran) {

@@ -62,7 +62,7 @@ TEST_F(NamedOptions, a_wait_can_be_cancelled_and_is_checked) {
     EXPECT_TRUE(fails_with(Errc::invalid_argument, locks.execute("r", nothing, {.wait = -5s})));
 }
 
-TEST_F(NamedOptions, execute_renews_only_if_asked) {
+TEST_F(NamedOptions, execute_follows_the_option_renew) {
     const auto slow = [&](Lock& lock) {
         time.advance(10min);
         EXPECT_EQ(lock.resource(), "r");
@@ -71,7 +71,7 @@ TEST_F(NamedOptions, execute_renews_only_if_asked) {
     };
     EXPECT_TRUE(locks.execute("r", slow, {.expiry = 10s, .renew = true})->held());
     EXPECT_TRUE(is_free());
-    EXPECT_FALSE(locks.execute("r", slow, {.expiry = 10s})->held());
+    EXPECT_FALSE(locks.execute("r", slow, {.expiry = 10s, .renew = false})->held());
 }
 
 TEST_F(NamedOptions, functions_and_coroutines_get_the_fencing_token) {

@@ -228,7 +228,7 @@ TEST_F(Observed, loss_renewal_and_the_other_ends_of_a_hold) {
     (void)reported();
     world_.env.advance(1s);
     EXPECT_EQ(reported(), (Lines{"renewal renewed ok in 0 ttl 3000"}));
-    (void)world_.after(Nanos{0}, world_.locks->close());
+    (void)world_.after(Nanos{0}, world_.locks->close_now());
     EXPECT_EQ(reported(), (Lines{"hold renewed ok in 1000 closed"}));
     EXPECT_EQ(recorder_->gauges.held, 0U);
 }

@@ -55,7 +55,7 @@ TEST(service_burst, queued_calls_end_with_a_cancel_or_a_close) {
     world.time.run();
     stop.request_stop();
     EXPECT_EQ(cancelled.get().error().code(), Errc::cancelled);
-    EXPECT_TRUE(locks.close().get());
+    EXPECT_TRUE(locks.close_now().get());
     EXPECT_EQ(tries.back().get().error().code(), Errc::closed);
     EXPECT_EQ(release.get().error().code(), Errc::closed);
     EXPECT_LE(world.stores[0].keys["held"].until, world.time.now());

@@ -202,6 +202,7 @@ TEST(service_handle, outlives_its_service_and_is_then_not_held) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r");
+    (void)world.locks->close_now();
     world.locks.reset();
     world.state.reset();
     EXPECT_FALSE(lock->held());
@@ -279,7 +280,7 @@ TEST(service_close, completes_open_operations_and_undoes_them) {
     world.set_all(Mode::apply_and_hang);
     auto open = world.locks->acquire("r", {.ttl = 1s, .wait = 10s});
     world.env.run();
-    auto closing = world.locks->close();
+    auto closing = world.locks->close_now();
     ASSERT_TRUE(open.done());
     EXPECT_EQ(open.get().error().code(), Errc::closed);
     world.env.run();
@@ -288,7 +289,7 @@ TEST(service_close, completes_open_operations_and_undoes_them) {
     EXPECT_EQ(world.holding("r") + world.holding("held"), 0);
     EXPECT_FALSE(held->held());
     EXPECT_EQ(world.try_acquire("x").error().code(), Errc::closed);
-    EXPECT_TRUE(world.after(Nanos{0}, world.locks->close()));
+    EXPECT_TRUE(world.after(Nanos{0}, world.locks->close_now()));
 }
 
 TEST(service_close, leaves_the_token_of_a_bare_extension_alone) {
@@ -347,7 +348,7 @@ TEST(service_close, that_has_begun_when_a_lock_is_detached_releases_it) {
     ServiceWorld world(3);
     world.open();
     auto lock = world.try_acquire("r", 10s);
-    (void)world.locks->close();
+    (void)world.locks->close_now();
     lock->detach();
     world.env.run();
     EXPECT_EQ(world.holding("r"), 0);
@@ -358,7 +359,7 @@ TEST(service_close, waits_for_undos_up_to_the_drain_timeout_and_says_what_may_re
     world.open();
     world.nodes[1]->undo_hangs = world.nodes[2]->undo_hangs = true;
     auto held = world.try_acquire("held", 60s);
-    auto closing = world.locks->close();
+    auto closing = world.locks->close_now();
     world.env.run();
     world.env.advance(299ms);
     EXPECT_FALSE(closing.done());
@@ -378,7 +379,7 @@ TEST(service_close, waits_only_a_moment_for_a_minority) {
         for (int i = 0; i < unresponsive; ++i) {
             world.nodes[static_cast<std::size_t>(i)]->undo_hangs = true;
         }
-        auto closing = world.locks->close();
+        auto closing = world.locks->close_now();
         world.env.run();
         world.env.advance(99ms);
         EXPECT_FALSE(closing.done());

@@ -109,6 +109,7 @@ TEST(SlowCallback, of_many_lost_locks_do_not_wait_for_each_other_when_the_servic
         held.push_back(acquired(*locks, std::to_string(i).c_str(), {.ttl = 50s}));
         callbacks.emplace_back(held.back().lost(), block);
     }
+    (void)locks->close_now();
     locks.reset();
     EXPECT_EQ(ended, kLocks) << "the destructor waits for them";
 }
@@ -136,9 +137,9 @@ TEST(SlowCallback, a_loss_that_overtakes_it_may_destroy_the_service) {
 
 TEST(SlowCallback, of_one_lost_lock_neither_loses_another_nor_hides_its_loss) {
     LockService locks = LockService::open({"memory:"}).value();
-    const Lock brief = acquired(locks, "brief", {.ttl = 200ms});
+    const Lock brief = acquired(locks, "brief", {.ttl = 200ms, .renew = false});
     const Lock lasting = acquired(locks, "lasting", renewed());
-    const Lock next = acquired(locks, "next", {.ttl = 250ms});
+    const Lock next = acquired(locks, "next", {.ttl = 250ms, .renew = false});
     const std::stop_token next_lost = next.lost();
     std::promise<void> entered;
     std::promise<void> leave;

@@ -32,7 +32,7 @@ class VirtualTimeTest : public ::testing::Test {
 
 TEST_F(VirtualTimeTest, a_lock_expires_when_the_test_says_so) {
     LockService locks = open();
-    auto lock = locks.acquire("r", {.ttl = 10s}).get();
+    auto lock = locks.acquire("r", {.ttl = 10s, .renew = false}).get();
     ASSERT_TRUE(is_ok(lock));
     const Nanos valid = 10s - 100ms - 2ms;
     EXPECT_EQ(lock->remaining(), valid);
@@ -111,7 +111,7 @@ TEST_F(VirtualTimeTest, a_key_that_vanishes_on_a_quorum_is_a_lost_lock) {
 
 TEST_F(VirtualTimeTest, fencing_numbers_are_there_where_all_nodes_count) {
     LockService locks = open();
-    auto first = locks.acquire("r", {.ttl = 1s}).get();
+    auto first = locks.acquire("r", {.ttl = 1s, .renew = false}).get();
     ASSERT_TRUE(is_ok(first));
     EXPECT_GT(first->fence(), 0U);
     auto second = locks.acquire("r", {.ttl = 1s, .wait = 5s}).get();
@@ -142,7 +142,7 @@ TEST_F(VirtualTimeTest, readers_jobs_and_semaphores_work_as_on_servers) {
 }
 
 Task<bool> wait_for_turn(LockService& locks) {
-    auto first = co_await locks.acquire("r", {.ttl = 10s});
+    auto first = co_await locks.acquire("r", {.ttl = 10s, .renew = false});
     auto second = co_await locks.acquire("r", {.wait = 1min});
     co_return first&& second;
 }
@@ -188,8 +188,7 @@ TEST_F(VirtualTimeTest, callbacks_run_in_this_thread_and_may_not_block) {
 TEST_F(VirtualTimeTest, locks_by_name_run_in_virtual_time) {
     LockService locks = open();
     NamedLocks named = NamedLocks::over(locks);
-    const auto slow = named.execute(
-        "r", [&] { time.advance(2s); }, 1s);
+    const auto slow = named.execute("r", [&] { time.advance(2s); }, {.expiry = 1s, .renew = false});
     ASSERT_TRUE(is_ok(slow));
     EXPECT_FALSE(slow->held());
     const auto quick = named.execute(
@@ -202,8 +201,8 @@ TEST_F(VirtualTimeTest, two_services_share_the_time) {
     LockService ours = open();
     ScriptedNodes others(1);
     LockService theirs = time.open({.nodes = others.factories()}).value();
-    auto lock = ours.acquire("r", {.ttl = 10s}).get();
-    auto their_lock = theirs.acquire("r", {.ttl = 20s}).get();
+    auto lock = ours.acquire("r", {.ttl = 10s, .renew = false}).get();
+    auto their_lock = theirs.acquire("r", {.ttl = 20s, .renew = false}).get();
     time.advance(10s);
     EXPECT_FALSE(lock->held());
     EXPECT_TRUE(their_lock->held());

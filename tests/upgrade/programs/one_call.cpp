@@ -68,7 +68,7 @@ ql_ticket* with_lock(const std::string& call, ql_service* locks, const std::stri
     await_failure();
     if (call == "extend") return ql_extend(lock, 30'000);
     if (call == "release") return ql_release(lock);
-    if (call == "close while holding a lock") return ql_close(locks);
+    if (call == "close while holding a lock") return ql_close_now(locks);
     if (!call.ends_with("a block")) return without_lock(call, locks, (name + ":next").c_str());
     ql_ticket* const ending = ql_end_block(lock);
     if (call.starts_with("cancelled")) ql_cancel(ending);

@@ -23,7 +23,7 @@ TEST_P(ProviderTest, validity_is_the_ttl_less_the_drift_pad) {
 
 TEST_P(ProviderTest, nobody_else_gets_a_lock_before_its_validity_ends) {
     (void)rival().try_acquire("other").get();  // connecting may take longer than the lease
-    Lock held = must_acquire("r", {.ttl = 1s});
+    Lock held = must_acquire("r", {.ttl = 1s, .renew = false});
     ASSERT_TRUE(fails_with(Errc::contended, rival().try_acquire("r", {.ttl = kLongTtl}).get()));
     for (bool again = true; again;) {
         const auto second = rival().try_acquire("r", {.ttl = kLongTtl}).get();
@@ -56,7 +56,7 @@ TEST_P(ProviderTest, too_little_validity_is_expired_and_leaves_nothing) {
 
 TEST_P(ProviderTest, extend_lengthens) {
     if (!can_extend()) return;
-    Lock lock = must_acquire("r", {.ttl = 10s});
+    Lock lock = must_acquire("r", {.ttl = 10s, .renew = false});
     const Instant before = lock.validity_end();
     ASSERT_TRUE(is_ok(lock.extend(50s).get()));
     EXPECT_GE(lock.validity_end(), before + 30s);
@@ -99,7 +99,7 @@ TEST_P(ProviderTest, extending_a_lock_that_was_taken_away_is_lost_for_ever) {
 
 TEST_P(ProviderTest, extending_an_expired_lock_does_not_revive_it) {
     if (!can_extend()) return;
-    Lock lock = must_acquire("r", {.ttl = 500ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms, .renew = false});
     wait_until_not_held(lock);
     EXPECT_TRUE(fails_with(Errc::lost, lock.extend(kLongTtl).get()));
     EXPECT_FALSE(lock.held());
@@ -128,7 +128,7 @@ TEST_P(ProviderTest, releasing_an_expired_lock_is_quiet_and_cleans_up) {
     options.drift_factor = 0.5;
     options.max_ttl = 120s;
     reopen(options);
-    Lock lock = must_acquire("r", {.ttl = 1s});
+    Lock lock = must_acquire("r", {.ttl = 1s, .renew = false});
     wait_until_not_held(lock);
     const auto released = lock.release().get();
     EXPECT_TRUE(released ? is_ok(released) : fails_with(Errc::not_held, released));
@@ -173,7 +173,7 @@ TEST_P(ProviderTest, a_detached_lock_keeps_its_key) {
 }
 
 TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
-    Lock lock = must_acquire("r", {.ttl = 500ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms, .renew = false});
     std::atomic<bool> notified{false}, held_then{true};
     std::stop_callback on_loss(lock.lost(), [&] {
         held_then = lock.held();
@@ -185,11 +185,11 @@ TEST_P(ProviderTest, loss_is_reported_when_the_validity_ends) {
 }
 
 TEST_P(ProviderTest, a_release_in_time_is_not_a_loss) {
-    Lock lock = must_acquire("r", {.ttl = 500ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms, .renew = false});
     const std::stop_token lost = lock.lost();
     ASSERT_TRUE(is_ok(lock.release().get()));
     // Another lock's later end is the mark on the same clock.
-    Lock mark = must_acquire("mark", {.ttl = 700ms});
+    Lock mark = must_acquire("mark", {.ttl = 700ms, .renew = false});
     const std::stop_token mark_lost = mark.lost();
     ASSERT_TRUE(eventually([&] { return mark_lost.stop_requested(); }));
     EXPECT_FALSE(lost.stop_requested());

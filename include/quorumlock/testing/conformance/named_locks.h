@@ -91,7 +91,7 @@ TEST_P(ProviderTest, execute_notifies_f_and_the_caller_of_an_expiry) {
     NamedLocks locks = NamedLocks::over(service());
     const auto execution = locks.execute(
         "r", [](std::stop_token lost) { return eventually([&] { return lost.stop_requested(); }); },
-        200ms);
+        {.expiry = 200ms, .renew = false});
     ASSERT_TRUE(is_ok(execution));
     EXPECT_TRUE(**execution);
     EXPECT_FALSE(execution->held());
@@ -184,6 +184,7 @@ TEST_P(ProviderTest, named_locks_may_outlive_their_service) {
     std::optional<LockService> own(open());
     NamedLocks locks = NamedLocks::over(*own);
     ASSERT_TRUE(locks.try_acquire("r", kLongTtl).get().value());
+    ASSERT_TRUE(is_ok(own->close_now().get()));
     own.reset();
     EXPECT_FALSE(locks.release("r").get().value());
     EXPECT_TRUE(fails_with(Errc::closed, locks.try_acquire("r", kLongTtl).get()));

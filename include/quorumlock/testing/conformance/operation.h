@@ -100,7 +100,7 @@ TEST_P(ProviderTest, get_inside_a_callback_answers_would_deadlock) {
 TEST_P(ProviderTest, a_loss_callback_may_call_the_service) {
     std::promise<std::string> reported;
     auto answer = reported.get_future();
-    Lock lock = must_acquire("r", {.ttl = 500ms});
+    Lock lock = must_acquire("r", {.ttl = 500ms, .renew = false});
     std::stop_callback on_loss(lock.lost(), [&] {
         lock.release().then([&](Result<void> released) {
             reported.set_value(released ? "ok" : errc_name(released.error().code()));
@@ -154,7 +154,7 @@ TEST_P(ProviderTest, close_completes_what_is_open_with_closed) {
     service().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}).then([&](Result<Lock> lock) {
         reported.set_value(std::move(lock));
     });
-    EXPECT_TRUE(is_ok(service().close().get()));
+    EXPECT_TRUE(is_ok(service().close_now().get()));
     for (auto& operation : waiting) EXPECT_TRUE(fails_with(Errc::closed, operation.get()));
     ASSERT_EQ(answer.wait_for(kLimit), std::future_status::ready);
     EXPECT_TRUE(fails_with(Errc::closed, answer.get()));
@@ -164,7 +164,7 @@ TEST_P(ProviderTest, close_completes_what_is_open_with_closed) {
 TEST_P(ProviderTest, after_close_every_call_answers_closed) {
     Lock held = must_acquire("r", {.ttl = kLongTtl});
     const std::string token(held.token());
-    EXPECT_TRUE(is_ok(service().close().get()));
+    EXPECT_TRUE(is_ok(service().close_now().get()));
     EXPECT_TRUE(fails_with(Errc::closed, service().acquire("x").get()));
     EXPECT_TRUE(fails_with(Errc::closed, service().try_acquire("x").get()));
     EXPECT_TRUE(fails_with(cannot().extend ? Errc::unsupported : Errc::closed,
@@ -178,10 +178,10 @@ TEST_P(ProviderTest, after_close_every_call_answers_closed) {
     EXPECT_TRUE(is_ok(service().close().get())) << "closing again is allowed";
 }
 
-TEST_P(ProviderTest, close_releases_what_is_held) {
+TEST_P(ProviderTest, close_now_releases_what_is_held) {
     if (!provider().shared) GTEST_SKIP() << "the nodes end with their service";
     Lock held = must_acquire("r", {.ttl = kLongTtl});
-    EXPECT_TRUE(is_ok(service().close().get()));
+    EXPECT_TRUE(is_ok(service().close_now().get()));
     EXPECT_EQ(nodes_holding(rival(), "r"), 0);
 }
 
@@ -195,6 +195,7 @@ TEST_P(ProviderTest, a_lock_may_outlive_its_service) {
         ASSERT_TRUE(is_ok(lock));
         held.emplace(std::move(lock).value());
         lost = held->lost();
+        ASSERT_TRUE(is_ok(own.close_now().get()));
     }
     EXPECT_FALSE(held->held());
     EXPECT_EQ(held->remaining(), 0s);
@@ -211,6 +212,7 @@ TEST_P(ProviderTest, an_operation_may_outlive_its_service) {
         auto held = own.acquire("r", {.ttl = kLongTtl}).get();
         ASSERT_TRUE(is_ok(held));
         waiting.emplace(own.acquire("r", {.ttl = kLongTtl, .wait = kLongWait}));
+        ASSERT_TRUE(is_ok(own.close_now().get()));
     }
     EXPECT_TRUE(fails_with(Errc::closed, waiting->get()));
 }
@@ -225,6 +227,7 @@ TEST_P(ProviderTest, what_outlives_its_service_still_calls_back) {
         ASSERT_TRUE(is_ok(lock));
         held.emplace(std::move(lock).value());
         waiting.emplace(own.acquire("r", {.ttl = kLongTtl, .wait = kLongWait}));
+        ASSERT_TRUE(is_ok(own.close_now().get()));
     }
     std::vector<std::string> reported;
     waiting->then([&](Result<Lock> lock) { reported.push_back(errc_name(lock.error().code())); });

@@ -31,7 +31,7 @@ TEST_P(ProviderTest, a_waiter_gets_the_lock_after_its_release) {
 }
 
 TEST_P(ProviderTest, a_waiter_gets_the_lock_after_the_holders_ttl_and_not_before) {
-    Lock held = must_acquire("r", {.ttl = 500ms});
+    Lock held = must_acquire("r", {.ttl = 500ms, .renew = false});
     auto lock = rival().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_FALSE(held.held());
@@ -59,7 +59,7 @@ TEST_P(ProviderTest, a_waiter_may_retry_without_a_pause) {
     options.retry_delay = 0ms;
     options.retry_delay_max = 0ms;
     reopen(options);
-    Lock held = must_acquire("r", {.ttl = 500ms});
+    Lock held = must_acquire("r", {.ttl = 500ms, .renew = false});
     auto lock = service().acquire("r", {.ttl = kLongTtl, .wait = kLongWait}).get();
     ASSERT_TRUE(is_ok(lock));
     EXPECT_FALSE(held.held());

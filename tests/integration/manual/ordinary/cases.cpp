@@ -85,11 +85,11 @@ void case_a_lock_outlives_the_thread_that_took_it() {
     expect(lock.release().get().has_value());
 }
 
-void case_closing_releases_what_is_held() {
+void case_closing_at_once_releases_what_is_held() {
     for (const Nanos drain : {ServiceOptions{}.drain_timeout, Nanos(20s)}) {
         LockService locks = connect({.drain_timeout = drain});
         const Lock lock = locks.acquire("a", {.wait = 20s}).get().value();
-        expect(locks.close().get().has_value() && !lock.held());
+        expect(locks.close_now().get().has_value() && !lock.held());
     }
 }
 
@@ -122,7 +122,7 @@ int main(int argc, char** argv) try {
         {"locks_by_name_take_a_duration", case_locks_by_name_take_a_duration},
         {"a_thread_has_two_mutexes_of_one_name", case_a_thread_has_two_mutexes_of_one_name},
         {"a_lock_outlives_the_thread_that_took_it", case_a_lock_outlives_the_thread_that_took_it},
-        {"closing_releases_what_is_held", case_closing_releases_what_is_held},
+        {"closing_at_once_releases_what_is_held", case_closing_at_once_releases_what_is_held},
         {"an_election_has_positional_options", case_an_election_has_positional_options},
         {"metrics_keep_their_names", case_metrics_keep_their_names},
     };

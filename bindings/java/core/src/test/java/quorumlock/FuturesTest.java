@@ -70,7 +70,7 @@ class FuturesTest extends WithServers {
             }
         }
         CompletableFuture<Void> late = CompletableFuture.allOf(passedOver("a", future -> timesOut(future.copy())));
-        locks.close();
+        locks.closeNow();
         late.exceptionally(closed -> null).join();
     }
 

@@ -137,7 +137,7 @@ class LockServiceTest extends WithServers {
         assertThatThrownBy(never::join).isInstanceOf(CancellationException.class);
         assertThat(released.lost()).isCancelled();
         CompletableFuture<Void> lost = locks.acquire("b", LONG).lost();
-        locks.close();
+        locks.closeNow();
         assertThat(lost).succeedsWithin(LONG);
     }
 

@@ -29,7 +29,7 @@ abstract class WithServers {
     @AfterEach
     void stop() throws IOException {
         threads.shutdownNow();
-        locks.close();
+        locks.closeNow();
         servers.close();
     }
 

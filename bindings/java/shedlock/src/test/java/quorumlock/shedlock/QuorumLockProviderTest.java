@@ -48,7 +48,7 @@ class QuorumLockProviderTest extends AbstractExtensibleLockProviderIntegrationTe
 
     @AfterAll
     static void stop() throws Exception {
-        locks.close();
+        locks.closeNow();
         servers.getOutputStream().close();
         servers.waitFor();
     }
