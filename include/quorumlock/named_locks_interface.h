@@ -33,7 +33,8 @@ struct NamedLockOptions {
     /// same object. Zero: don't wait.
     Nanos wait{0};
     /// Extends the lock until it is released. `expiry` is then how long a crash keeps others out.
-    /// Dapr cannot do it (`unsupported`).
+    /// By default, execute() and execute_async() of NamedLocks renew, except on Dapr. try_acquire()
+    /// renews only if you set this, because nothing would end its lock if you skip the release.
     Renewal renew{};
 };
 
@@ -66,6 +67,7 @@ class NamedLocksInterface {
     template <std::same_as<NamedLockOptions> Options = NamedLockOptions>
     [[nodiscard]] Operation<bool> try_acquire(std::string_view resource, Options options,
                                               std::stop_token stop = {}) {
+        if (options.renew.on.is_default()) options.renew.on = false;
         return try_acquire_with(resource, options, std::move(stop));
     }
     /// Releases the lock that this object acquired under this name, on whichever thread. true: it
@@ -87,8 +89,8 @@ class NamedLocksInterface {
     /// on.
     ///
     /// f may take a Lock&, for fence(), held() and lost(). Don't move that lock. Or f may take just
-    /// the std::stop_token of lost(). The lock is lost after `expiry` at the latest, unless you
-    /// call extend() or set `renew`. An ordinary f runs on this thread. `stop` cancels the acquire,
+    /// the std::stop_token of lost(). NamedLocks renews the lock while f runs: see
+    /// NamedLockOptions::renew. An ordinary f runs on this thread. `stop` cancels the acquire,
     /// not f.
     ///
     /// f may be a coroutine that any other coroutine can await, such as quorumlock::Task. It then
@@ -101,7 +103,7 @@ class NamedLocksInterface {
                  std::stop_token stop = {}) -> Result<Execution<detail::ValueUnderLock<F>>> {
         return execute(resource, std::forward<F>(f), NamedLockOptions{expiry}, std::move(stop));
     }
-    /// The same with options, to wait for the lock or to renew it while f runs.
+    /// The same with options, for example to wait for the lock.
     template <class F, std::same_as<NamedLockOptions> Options = NamedLockOptions>
     auto execute(std::string_view resource, F&& f, Options options, std::stop_token stop = {})
         -> Result<Execution<detail::ValueUnderLock<F>>> {
@@ -174,8 +176,9 @@ class NamedLocksInterface {
     [[nodiscard]] virtual Operation<detail::RunHoldPtr> acquire_for_run(std::string_view resource,
                                                                         Nanos expiry,
                                                                         std::stop_token stop);
-    /// The same with options. The default calls acquire_for_run(), or try_acquire_with() to wait or
-    /// renew. It has no Lock, so it returns `unsupported` if f takes one.
+    /// The same with options. The default calls acquire_for_run(), or try_acquire_with() if the
+    /// caller has set `wait` or `renew`. It has no Lock, so it returns `unsupported` if f takes
+    /// one.
     [[nodiscard]] virtual Operation<detail::RunHoldPtr> hold_for_run(
         std::string_view resource, const NamedLockOptions& options, bool takes_lock,
         std::stop_token stop);

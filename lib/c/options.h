@@ -39,7 +39,7 @@ Result<ServiceOptions> service_options(const ql_service_options& all);
 /// `given` may be null. An option that the operation cannot honour is refused.
 Result<ql_acquire_options> checked_options(const ql_acquire_options* given, Takes takes);
 AcquireOptions acquire_options(const ql_acquire_options& all, const Defaults& defaults);
-Renewal renewal_of(const ql_acquire_options& all, bool by_default, const Defaults& defaults);
+Renewal renewal_of(const ql_acquire_options& all, Renewal by_default, const Defaults& defaults);
 /// A default TTL follows a smaller max_ttl.
 Nanos ttl_of(std::int64_t given, Nanos by_default, const Defaults& defaults);
 int slots_of(const ql_acquire_options& all);

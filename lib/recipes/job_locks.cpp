@@ -48,6 +48,7 @@ Unawaited acquire_for_parallel_run(const Invocation& call, Nanos wait, std::stop
     acquiring = service.acquire(numbering_lock_name(call.job),
                                 {.ttl = std::min(ttl, 2 * kLongestNumbering),
                                  .wait = std::min(ttl / 4, kLongestNumbering),
+                                 .renew = false,
                                  .fence = false},
                                 stop, {Purpose::job});
     Result<Lock> numbering = co_await acquiring;

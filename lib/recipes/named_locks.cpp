@@ -165,7 +165,7 @@ void NamedLocks::end() noexcept {
 
 Operation<bool> NamedLocks::try_acquire(std::string_view resource, Nanos expiry,
                                         std::stop_token stop) {
-    return try_acquire_with(resource, {.expiry = expiry}, std::move(stop));
+    return try_acquire_with(resource, {.expiry = expiry, .renew = false}, std::move(stop));
 }
 
 Operation<bool> NamedLocks::try_acquire_with(std::string_view resource,
@@ -268,7 +268,7 @@ Operation<RunHoldPtr> hold_by_name(NamedLocksInterface& locks, std::string_view 
 Operation<bool> NamedLocksInterface::try_acquire_with(std::string_view resource,
                                                       const NamedLockOptions& options,
                                                       std::stop_token stop) {
-    if (options.renew.on) {
+    if (options.renew.on.is_requested()) {
         return Operation<bool>::ready(Error(
             Errc::unsupported,
             "this subclass of NamedLocksInterface cannot renew; override try_acquire_with()"));
@@ -300,10 +300,10 @@ Operation<RunHoldPtr> NamedLocksInterface::hold_for_run(std::string_view resourc
                   "this subclass of NamedLocksInterface has no Lock to pass to the function; use "
                   "NamedLocks or MockNamedLocks"));
     }
-    if (options.wait == Nanos{0} && !options.renew.on) {
+    if (options.wait == Nanos{0} && !options.renew.on.is_requested()) {
         return acquire_for_run(resource, options.expiry, std::move(stop));
     }
-    return hold_by_name(*this, resource, try_acquire_with(resource, options, std::move(stop)));
+    return hold_by_name(*this, resource, try_acquire(resource, options, std::move(stop)));
 }
 
 }  // namespace quorumlock

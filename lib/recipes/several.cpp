@@ -38,7 +38,8 @@ class NameChain final : public std::enable_shared_from_this<NameChain> {
           order_(names_.size()),
           locks_(names_.size()) {
         // The locks that it already has must not expire while it waits for the next one.
-        if (!options_.renew.on) options_.renew = true;
+        if (!options_.renew.on) options_.renew = {};
+        options_.renew.on = true;
         std::iota(order_.begin(), order_.end(), std::size_t{0});
         std::sort(order_.begin(), order_.end(),
                   [this](std::size_t a, std::size_t b) { return names_[a] < names_[b]; });

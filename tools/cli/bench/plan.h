@@ -43,7 +43,7 @@ struct BenchPlan {
     Nanos pause{0};              ///< Sleep inside each lock and between locks; only with `threads`.
     std::uint64_t hold = 0;      ///< Locks held during the whole run.
     std::string run;             ///< Part of every name, so that two runs don't disturb each other.
-    AcquireOptions acquire;
+    AcquireOptions acquire{.renew = false};
 
     BenchNames names(int worker) const {
         return {"bench:" + run + ":" + (contended ? "contended" : std::to_string(worker)),

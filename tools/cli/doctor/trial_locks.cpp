@@ -118,7 +118,7 @@ std::vector<Finding> try_on_node(int node, const std::string& uri, const DoctorT
     for (const TrialKind& kind : kTrialKinds) {
         const LockTrial trial{*service,
                               trial_name(terms.questions.resource),
-                              {.ttl = kTrialTtl, .fence = terms.fence}};
+                              {.ttl = kTrialTtl, .renew = false, .fence = terms.fence}};
         const Result<void> result = (trial.*kind.run)();
         if (result) {
             working += (working.empty() ? "" : ", ") + std::string(kind.name);

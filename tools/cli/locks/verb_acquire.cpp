@@ -78,10 +78,13 @@ int run_acquire(const Context& context, const AcquireFlags& flags) {
     auto service = detail::open_watched(settings->nodes, settings->service, {}, {}, this_script());
     if (!service) return context.fail("acquire", service.error());
     std::optional<int> interrupted_by;
-    auto lock = take_lock(
-        context, *service, flags,
-        {.ttl = *ttl, .wait = *wait, .renew = {}, .fence = context.fence, .shared = flags.shared},
-        signals, interrupted_by);
+    auto lock = take_lock(context, *service, flags,
+                          {.ttl = *ttl,
+                           .wait = *wait,
+                           .renew = false,
+                           .fence = context.fence,
+                           .shared = flags.shared},
+                          signals, interrupted_by);
     // If the lock was acquired meanwhile, this releases it.
     if (interrupted_by) return exit_code_after(*interrupted_by);
     if (lock || (*wait > Nanos{0} && !context.json)) warnings.show();

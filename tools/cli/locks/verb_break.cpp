@@ -270,6 +270,7 @@ Result<std::uint64_t> raise_fence(LockService& service, const std::string& resou
                                   const ServiceOptions& options) {
     AcquireOptions acquire;
     acquire.ttl = std::min<Nanos>(std::chrono::seconds(10), options.max_ttl);
+    acquire.renew = false;
     auto lock = service.acquire(resource, acquire).get();
     if (lock) {
         const std::uint64_t fence = lock->fence();
