@@ -25,7 +25,7 @@ namespace detail {
 class Core;
 class Lease;
 class ServiceRef;
-/// Begins a block of work, for which a service that is closed keeps the lock. Error: `closed`.
+/// Begins a block of work, whose lock outlasts an exit for a moment. Error: `closed`.
 Result<void> begin_block(const Lock& lock);
 /// Releases the lock at the end of a block of work, and says whether it was held until then.
 /// It does not wait for a reconnect, and `stop` ends its wait for stalled servers.
@@ -39,8 +39,7 @@ Result<void> end_with_lock(Lock& lock, const std::stop_token& stop);
 /// background: it does not block and does not throw.
 ///
 /// Any thread may call any method at any time, except that moving and destroying must not happen
-/// during another call. A Lock may outlive its service. It is then not held, unless it is that of
-/// running work: see LockService::close().
+/// during another call. A Lock may outlive its service, and stays held: see LockService::close().
 ///
 /// A Lock is empty if it was default-constructed or moved from. An empty or detached Lock is not
 /// held, and extend() and release() return `not_held`.

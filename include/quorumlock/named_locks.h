@@ -46,8 +46,8 @@ class NamedLocks final : public NamedLocksInterface {
     static Result<NamedLocks> open(const Uris& uris, ServiceOptions options = {}) {
         return open(detail::split_uris(uris), std::move(options));
     }
-    /// Uses a service that exists already. Once it is closed, no lock is held any more and
-    /// try_acquire() returns `closed`.
+    /// Uses a service that exists already. Once it is closed, try_acquire() returns `closed`, but
+    /// you can still extend and release the locks that you have.
     static NamedLocks over(LockService& service);
 
     NamedLocks(NamedLocks&&) noexcept;

@@ -79,7 +79,7 @@ std::vector<LockTable::LockPtr> LockTable::sweep() {
 
 bool LockTable::refuses_try(Holder holder, Nanos ttl) {
     const LockPtr lock = find(holder);
-    if (lock == nullptr || !lock->held()) return false;
+    if (lock == nullptr || !lock->held() || service_.is_closed()) return false;
     AcquireEvent event;
     event.ttl = ttl;
     event.error = Errc::contended;

@@ -8,28 +8,27 @@
 
 namespace quorumlock::detail {
 
-/// What the program does with a lock.
+/// What the program does with a lock. Only a close that cannot linger, such as the exit, needs it.
 enum class Use : std::uint8_t {
     handle,        ///< It only has the handle.
-    work,          ///< A block, a mutex, a job or a term runs under it.
+    work,          ///< A block, a mutex, a job or a term runs under it, or a close has spared it.
     until_expiry,  ///< It may be meant to outlast the process.
-    closed,        ///< It was a bare handle when the service closed, so no work may begin.
+    closed,        ///< A close has ended it, so no work may begin.
 };
 
 struct Closing {
     enum class Kind : std::uint8_t {
-        by_user,   ///< Releases the locks with Use::handle. The service keeps renewing the others.
-        by_host,   ///< A framework closes it, and cannot know which locks have work. All stay.
-        shutdown,  ///< All locks stay, and the call waits until they have ended (rule R10).
-        now,       ///< No work runs any more, so its locks are released too.
-        at_exit,   ///< Work may run until the process is gone: its locks get kExitGrace.
+        by_user,      ///< Each lock stays held and renewed until the program gives it up.
+        by_host,      ///< The same, but the program's work may be about to end, so it warns later.
+        shutdown,     ///< All locks stay, and the call waits until they have ended (rule R10).
+        now,          ///< No work runs any more, so all locks are released.
+        at_exit,      ///< Work may run until the process is gone: its locks get kExitGrace.
         before_exit,  ///< The same, but the grace is renewed while the work and the process last.
         under_work,   ///< The service cannot linger, so the locks of work expire with their TTL.
         /// The program has not asked for the close, so all held locks expire with their TTL.
         out_of_memory,
     };
     bool may_linger() const noexcept { return kind <= Kind::shutdown; }
-    bool spares_handles() const noexcept { return kind == Kind::by_host || kind == Kind::shutdown; }
     bool exits() const noexcept { return kind == Kind::at_exit || kind == Kind::before_exit; }
 
     Kind kind = Kind::by_user;

@@ -78,8 +78,8 @@ public sealed partial class LockService : IAsyncDisposable, IDisposable
     }
 
     /// <summary>
-    /// Ends all open calls with an <see cref="ObjectDisposedException"/>, and releases the locks of handles. It does not wait for
-    /// running work: a function that you passed to the service keeps its lock until it returns.
+    /// Ends all open calls with an <see cref="ObjectDisposedException"/>. A lock that you still have stays held, renewed and
+    /// usable until you release it or the process exits. This call names such locks in a warning, and does not wait for them.
     /// </summary>
     public async ValueTask DisposeAsync()
     {

@@ -97,13 +97,12 @@ TEST_F(BackgroundRelease, the_exit_reports_only_the_locks_that_its_close_ends) {
 
 TEST_F(BackgroundRelease, a_destructor_reports_only_what_precedes_its_wait) {
     open();
-    const Lock other = hold("other");
     Lock lock = hold();
     disconnect();
     lock = {};
     reconnect_during([&] { destroy(); });
     EXPECT_EQ(reports(), 0);
-    EXPECT_EQ(seen->ends, (std::vector{HoldEnd::dropped, HoldEnd::closed}));
+    EXPECT_EQ(seen->ends, (std::vector{HoldEnd::dropped}));
     EXPECT_EQ(seen->gauges.held, 0U);
 }
 

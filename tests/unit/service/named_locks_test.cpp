@@ -275,6 +275,14 @@ TEST_F(NamedLocksInTime, operations_open_at_the_end_of_the_object_are_answered) 
     EXPECT_TRUE(now(std::move(releasing)).value());
 }
 
+TEST_F(NamedLocksInTime, a_close_leaves_the_locks_to_their_owner) {
+    ASSERT_TRUE(acquires("r"));
+    ASSERT_TRUE(is_ok(world_.after(Nanos{0}, world_.locks->close())));
+    EXPECT_TRUE(fails_with(Errc::closed, now(locks_->try_acquire("r", 10s))));
+    EXPECT_TRUE(extends("r"));
+    EXPECT_TRUE(releases("r"));
+}
+
 TEST_F(NamedLocksInTime, after_the_service_nothing_is_held_and_an_acquire_answers_closed) {
     ASSERT_TRUE(acquires("r"));
     ASSERT_TRUE(is_ok(world_.after(Nanos{0}, world_.locks->close_now())));

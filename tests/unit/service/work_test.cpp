@@ -39,14 +39,14 @@ struct WorkWorld : ServiceWorld {
 
 TEST(Work, outlasts_a_close_and_the_service_ends_with_it) {
     WorkWorld world;
-    const Lock bare = world.take("bare", detail::Use::handle);
+    Lock bare = world.take("bare", detail::Use::handle);
     Lock block = world.take("block", detail::Use::work);
     auto waiting = world.locks->acquire("block", {.wait = 1h});
     bool ended = false;
     detail::ServiceRef(*world.locks).when_closed([&] { ended = true; });
     ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
     EXPECT_EQ(waiting.get().error().code(), Errc::closed);
-    EXPECT_EQ(world.holding("bare"), 0);
+    EXPECT_TRUE(world.after(1min, bare.release()));
     EXPECT_EQ(world.after(1min, world.locks->last_run("job")).error().code(), Errc::closed);
     EXPECT_TRUE(block.held());
     EXPECT_FALSE(block.lost().stop_requested());

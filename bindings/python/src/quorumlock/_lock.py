@@ -87,7 +87,7 @@ class Lock(_c.Unique):
     """A lock that you hold.
 
     The end of a `with` or `async with` block releases it, and so does deleting the object. Closing
-    the service releases it only outside such a block.
+    the service does not.
 
     If the lock is lost, `async with` cancels its body, and raises LockLost. A `with` block runs on,
     and raises LockLost at its end. An error of the body itself passes on instead.

@@ -48,7 +48,7 @@ void Closer::start(OperationState& operation) {
         env_.arm(operation.timer(), operation.deadline);
     }
     if (operation.closing.exits()) context_.end_warnings_about_locks();
-    held_.lose_expired(operation.closing, operation.called_at);
+    held_.lose_expired(operation.called_at);
     if (close(operation.closing)) advance();
 }
 
@@ -56,11 +56,6 @@ void Closer::on_out_of_memory() {
     causes_.out_of_memory = true;
     releases_.give_up();
     if (close({Kind::out_of_memory})) advance();
-}
-
-void Closer::on_destroyed() {
-    causes_.destructor = true;
-    held_.warn_of_held();
 }
 
 /// Returns true if the service has begun to drain.
@@ -261,8 +256,7 @@ void Closer::reply() {
         // A shutdown also waits for the work (rule R10).
         if (life_.lingers() && each.closing.kind == Kind::shutdown) return;
         // Some frameworks kill the process next, so a later warning would never appear.
-        if (life_.lingers() && each.closing.kind == Kind::by_user && !causes_.destructor)
-            warn_of_lingering();
+        if (life_.lingers() && each.closing.kind == Kind::by_user) warn_of_lingering();
         if (is_minority(unconfirmed_)) return operations_.complete(each, Result<void>());
         operations_.fail(each, Error(Errc::timed_out,
                                      std::format("closed, but some locks may stay until they "
@@ -308,11 +302,11 @@ void Closer::warn_of_minority() {
 
 void Closer::warn_of_lingering() {
     const std::string names = held_.lingering_names(/*only_work=*/true);
-    if (names.empty()) return;
+    if (names.empty() || std::exchange(has_named_lingering_, true)) return;
     const std::string text =
         "the service is closed, but keeps these locks until the program releases them: " + names;
-    context_.notice(text);
-    if (context_.voice == Voice::muted && context_.warns_on_stderr()) env_.warn(text);
+    // A destructor may be a part of the exit, which has destroyed the program's logger (rule R13).
+    causes_.destructor ? env_.warn(text) : context_.notice(text);
 }
 
 }  // namespace quorumlock::detail

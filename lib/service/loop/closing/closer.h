@@ -22,7 +22,7 @@ class Closer {
     /// Memory ran out during some work on the loop, which may be half done.
     void on_out_of_memory();
     /// The LockService is being destroyed. Call it before that close starts.
-    void on_destroyed();
+    void on_destroyed() noexcept { causes_.destructor = true; }
     /// The timer of a shutdown's operation.
     void on_shutdown_limit(OperationState& shutdown);
     /// Completes the closes that have nothing left to wait for.
@@ -77,6 +77,7 @@ class Closer {
     std::vector<NodeReport> unconfirmed_;
     env::TimerOf<&Closer::advance> timer_{*this};
     env::TimerOf<&Closer::warn_of_lingering> lingering_timer_{*this};
+    bool has_named_lingering_ = false;
     /// Why the service closes. Several may apply.
     struct {
         bool shutdown = false;

@@ -440,21 +440,9 @@ void HeldLocks::lose(Lease& lease, Hold end, bool by_downgrade) {
     context_.warn_about_lock(lease.resource(), text, kind);
 }
 
-void HeldLocks::lose_expired(const Closing& how, Instant called_at) {
+void HeldLocks::lose_expired(Instant called_at) {
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (how.may_linger() && (how.spares_handles() || lease->use() != Use::handle)) continue;
         if (lease->is_tracked && called_at >= lease->validity_end()) lose(*lease);
-    }
-}
-
-void HeldLocks::warn_of_held() {
-    for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        if (lease->hold() != Hold::held || lease->use() != Use::handle) continue;
-        return context_.warn_about_lock(
-            lease->resource(),
-            "is released, because its LockService was destroyed; keep the service "
-            "for as long as the lock, or call close() first",
-            LossKind::unnoticed);
     }
 }
 
@@ -477,9 +465,9 @@ bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
     lingering_ = lingering_terms_ = 0;
     lingered_ = &ended;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
-        const bool is_spared = how.spares_handles() && lease->is_tracked;
+        const bool is_spared = how.may_linger() && lease->is_tracked;
         lease->settle_use(is_spared ? Use::work : Use::closed);
-        if (!how.may_linger() || !is_in_use(*lease)) continue;
+        if (!is_spared || !is_in_use(*lease)) continue;
         ++lingering_;
         if (!lease->is_term) continue;
         ++lingering_terms_;

@@ -44,9 +44,8 @@ class HeldLocks final : private LeaseEvents,
     void on_token_not_held(const Lease& bare);
     /// The lock was detached, or its handle was dropped. May be called twice.
     void let_go(Lease& lease);
-    /// Call it before a close. Reports the loss of the locks that had expired at its call, except
-    /// those that it lingers for, whose timers still fire.
-    void lose_expired(const Closing& how, Instant called_at);
+    /// Call it before a close. Reports the loss of the locks that had expired at its call.
+    void lose_expired(Instant called_at);
     /// The service closes. Returns true if it must linger for some locks. `ended` then fires when
     /// the last of them has ended.
     bool linger(const Closing& how, env::Timer& ended);
@@ -58,8 +57,6 @@ class HeldLocks final : private LeaseEvents,
     bool is_in_exit_grace() const noexcept { return exit_grace_.lasts(); }
     /// Lists the locks that the service lingers for, for a message. Empty if there are none.
     std::string lingering_names(bool only_work) const;
-    /// Warns if the program still has a bare handle although it destroys the service.
-    void warn_of_held();
 
   private:
     friend class Invariants;

@@ -173,9 +173,10 @@ public final class LockHandle implements AutoCloseable {
     }
 
     /**
-     * Says that work runs under this lock until you give it up. {@link LockService#close()} then leaves it held and renewed.
+     * Says that work runs under this lock until you give it up. You need not call this, because every lock outlasts
+     * {@link LockService#close()}.
      *
-     * @throws LockException CLOSED if the service is closed, so the work must not start
+     * @throws LockException CLOSED if the lock has ended and its service is closed, so the work must not start
      */
     public void beginWork() {
         Integer code = use(Native::qlBeginBlock, null);

@@ -298,9 +298,8 @@ public final class LockService implements AutoCloseable {
     }
 
     /**
-     * Releases the locks of handles, and fails open and new operations with CLOSED. Running work keeps its lock, which is renewed until
-     * the work ends: a mutex, a job, a leader's code, or the work of {@link #withLockAsync}. This method does not wait for that work.
-     * The service's threads stop after it.
+     * Fails open and new operations with CLOSED. A lock that you still have stays held, renewed and usable until you release it or the
+     * process exits. This method names such locks in a warning, and does not wait for them. The service's threads stop after the last one.
      */
     @Override
     public void close() {
@@ -308,7 +307,7 @@ public final class LockService implements AutoCloseable {
     }
 
     /**
-     * Like {@link #close()}, but handles stay held and usable too, until you close them or the process exits. This is for a framework
+     * Like {@link #close()}, but it warns only of the locks that are left after 5 s. This is for a framework
      * that destroys the service while its pools may still run your code. The Spring Boot starter calls it for you.
      */
     public void closeForHost() {
