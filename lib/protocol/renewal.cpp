@@ -52,13 +52,9 @@ Instant RenewalPlan::after_failure(Instant now, Instant validity_end, std::uint6
     return bounded(shared(now, jittered(pause, random)), validity_end);
 }
 
-Instant RenewalPlan::when_crowded(Instant now, Instant validity_end, std::uint64_t random) const {
-    return bounded(shared(now, jittered((validity_end - now) / 256, random)), validity_end);
-}
-
 Instant RenewalPlan::bounded(Instant at, Instant validity_end) const {
     if (at >= validity_end) return kNever;  // Rule E6.
-    if (at >= hold_end_) return kNever;     // Rule E5.
+    if (!lasts_at(at)) return kNever;       // Rule E5.
     return at;
 }
 

@@ -20,6 +20,7 @@ class RenewalPlan {
     void begin(Nanos every, Nanos max_hold, Instant acquired_at);
     /// Renewals stop at `end` at the latest.
     void end_by(Instant end) noexcept { hold_end_ = std::min(hold_end_, end); }
+    bool lasts_at(Instant time) const noexcept { return time < hold_end_; }
     /// Returns when to renew after an acquire or a successful renewal: up to a tenth earlier at
     /// random, aligned with other locks (rule E7), and at least 1 ms from now. kNever: max_hold
     /// ends before that, or the validity is over.
@@ -29,9 +30,6 @@ class RenewalPlan {
     /// the validity or max_hold ends first (rule E6).
     Instant after_failure(Instant now, Instant validity_end, std::uint64_t random,
                           Nanos longest = Nanos::max()) const;
-    /// Returns when to try again if too many other renewals are open: after a 256th of what is
-    /// left. Otherwise like after_failure().
-    Instant when_crowded(Instant now, Instant validity_end, std::uint64_t random) const;
 
   private:
     Instant bounded(Instant at, Instant validity_end) const;

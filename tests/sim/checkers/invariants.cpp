@@ -123,6 +123,10 @@ void Invariants::check_leases() {
     require(extensions == behind_extensions_, "a waiting extension is in the list of its lease");
     require(held == core_.parts_.rounds.outage().held_locks, "the outage counts the held locks");
     require(renewals == core_.rounds_.voters_.open_renewals, "the open renewals are counted");
+    const RenewalQueue& queue = core_.held_.renewals_;
+    const bool awaits_room = renewals > 0 && core_.rounds_.voters_.awaits_renewal_room != nullptr;
+    require(queue.due_.empty() || queue.timer_.armed() || awaits_room,
+            "queued renewals will start");
     if (const Observations* const its = core_.context_.observations())
         require(its->counted().held == held, "the gauge of held locks counts them");
     const protocol::ServiceLife& life = core_.context_.life;

@@ -120,19 +120,6 @@ TEST(RenewalPlan, the_longest_max_hold_is_not_a_bound_and_does_not_overflow) {
               down(kStart + 1s, 19));
 }
 
-TEST(RenewalPlan, a_crowded_renewal_comes_a_little_later_and_never_after_the_end) {
-    RenewalPlan plan = begun();
-    const Nanos pause = Nanos(25'600ms) / 256;
-    EXPECT_EQ(plan.when_crowded(kStart, kStart + 25'600ms, 0), down(kStart + pause, 16));
-    for (std::uint64_t random = 0; random < 1000; ++random) {
-        const auto at = plan.when_crowded(kStart, kStart + 25'600ms, random * 0x9e3779b97f4a7c15U);
-        EXPECT_GE(at, down(kStart + pause * 9 / 10, 16));
-        EXPECT_LE(at, kStart + pause);
-    }
-    EXPECT_EQ(plan.when_crowded(kStart, kStart + 2ms, 0), kStart + 1ms);
-    EXPECT_EQ(plan.when_crowded(kStart, kStart + 1ms, 0), RenewalPlan::kNever);
-}
-
 TEST(RenewalPlan, renewals_that_are_due_together_share_an_instant) {
     std::set<Instant> instants;
     for (int i = 0; i < 1000; ++i) {

@@ -364,7 +364,9 @@ void WaitQueues::on_unsubscribed(const nodes::KeyFilter& keys) {
 }
 
 void WaitQueues::on_free(Lease& lease, NodeSet refused, bool released) {
-    if (!std::exchange(lease.keeps_others_waiting, false) || !context_.life.keeps_locks()) return;
+    if (!lease.keeps_others_waiting) return;
+    lease.keeps_others_waiting = false;
+    if (!context_.life.keeps_locks()) return;
     // Rule W5: a caller that returns at once would meet no line, and beat everybody outside it.
     const Instant now = env_.event_now();
     if (lease.awaited_until < now &&

@@ -36,6 +36,9 @@ bool is_downgrading(const Lease& lease) { return Round::is_open(lease, nodes::St
 bool is_extending(const Lease& lease) {
     return Round::is_open(lease, nodes::Step::extend) || is_downgrading(lease);
 }
+bool is_due(const Lease& lease, Instant now) {
+    return now >= std::min(lease.renew_at, lease.confirm_at);
+}
 bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
 bool was_held_at(const Lease& lease, Instant time) {
     return lease.is_tracked && time < lease.validity_end();
@@ -88,27 +91,26 @@ HeldLocks::HeldLocks(Context& context, GaugeWatch& gauges, Operations& operation
     leases_.report_to(*this);
 }
 
-void HeldLocks::begin(Lease& lease, const Renewal& renew) {
+void HeldLocks::begin(Lease& lease, const Renewal& renewal) {
     lease.is_tracked = true;
     ++rounds_.outage().held_locks;
     restarts_.on_lock_used(lease);
     lease.held_since = env_.event_now();
     if (observations_ != nullptr) observations_->on_hold();
-    if (renew.on) lease.renewal.begin(renew.every, renew.max_hold, env_.event_now());
-    plan_renewal(lease, &protocol::RenewalPlan::after_success);
+    if (renewal.on) lease.renewal.begin(renewal.every, renewal.max_hold, env_.event_now());
+    plan_renewal(lease);
     rounds_.notes().on_granted(lease);
     lease.keys.on_granted(lease.holders(), context_.all_nodes());
     watch(lease);
 }
 
-void HeldLocks::plan_renewal(Lease& lease, NextRenewal next) {
+void HeldLocks::plan_renewal(Lease& lease) {
+    const auto next = [&](const protocol::RenewalPlan& plan) {
+        return plan.after_success(env_.event_now(), lease.validity_end(), context_.random());
+    };
     lease.confirm_at =
-        needs_confirmation(lease)
-            ? (kConfirmations.*next)(env_.event_now(), lease.validity_end(), context_.random())
-            : protocol::RenewalPlan::kNever;
-    if (!lease.renewal.on()) return;
-    lease.renew_at =
-        (lease.renewal.*next)(env_.event_now(), lease.validity_end(), context_.random());
+        needs_confirmation(lease) ? next(kConfirmations) : protocol::RenewalPlan::kNever;
+    if (lease.renewal.on()) lease.renew_at = next(lease.renewal);
 }
 
 /// A failed renewal is retried until the lock expires (rule E6). The pauses are short, because they
@@ -146,7 +148,8 @@ void HeldLocks::on_repair_refused(Lease& lease, int node) {
 }
 
 void HeldLocks::watch(Lease& lease) {
-    Instant at = std::min({lease.renew_at, lease.confirm_at, lease.note_at, lease.validity_end()});
+    Instant at = std::min(lease.note_at, lease.validity_end());
+    if (!lease.renewal_queued) at = std::min({at, lease.renew_at, lease.confirm_at});
     if (lease.keys.lacks_votes()) {
         // By then the slower nodes have answered, and other clients have undone their attempts.
         const Nanos moment = std::min(kCompleteVotesAfter, lease.renew_ttl / 4);
@@ -168,17 +171,24 @@ void HeldLocks::on_lease_timer(Lease& lease) {
         restarts_.restorer().restore(lease, context_.all_nodes().minus(lease.holders()));
     }
     if (now >= lease.note_at) rounds_.notes().write(lease);
-    const bool due = now >= std::min(lease.renew_at, lease.confirm_at);
-    if (due && !rounds_.can_renew() && !is_extending(lease)) {
-        plan_renewal(lease, &protocol::RenewalPlan::when_crowded);
-    } else if (due) {
-        // A renewal replaces a confirmation, and an extension by the user replaces both.
-        const Nanos ttl =
-            lease.renew_at == protocol::RenewalPlan::kNever ? Nanos{0} : lease.renew_ttl;
-        lease.renew_at = lease.confirm_at = protocol::RenewalPlan::kNever;
-        if (!is_extending(lease)) extend(lease, ttl, /*renewal=*/true);
-    }
+    if (is_due(lease, now) && (is_extending(lease) || renewals_.admits(lease))) renew(lease);
     watch(lease);
+}
+
+void HeldLocks::on_renewal_room(Lease& lease) {
+    if (lease.hold() != Hold::held) return;
+    const Instant now = env_.event_now();
+    // max_hold may have passed during the wait for room (rule E5).
+    if (!lease.renewal.lasts_at(now)) lease.renew_at = protocol::RenewalPlan::kNever;
+    if (is_due(lease, now) && now < lease.validity_end() && !is_downgrading(lease)) renew(lease);
+    watch(lease);
+}
+
+/// A renewal replaces a confirmation, and an extension by the user replaces both.
+void HeldLocks::renew(Lease& lease) {
+    const Nanos ttl = lease.renew_at == protocol::RenewalPlan::kNever ? Nanos{0} : lease.renew_ttl;
+    lease.renew_at = lease.confirm_at = protocol::RenewalPlan::kNever;
+    if (!is_extending(lease)) extend(lease, ttl, /*renewal=*/true);
 }
 
 void HeldLocks::start_extend(OperationState& operation, Lease& lease) {
@@ -223,7 +233,7 @@ void HeldLocks::on_extended(Extension& extension) {
         restarts_.on_lock_used(lease);
         rounds_.notes().on_extended(lease);
         lease.released_by_token = false;  // If such a release has failed, the hold goes on.
-        plan_renewal(lease, &protocol::RenewalPlan::after_success);
+        plan_renewal(lease);
         plan_proof(lease);
     } else if (decision == protocol::ExtendDecision::no_quorum) {
         // Rules E3, E6: the lock stays valid, and the renewal is tried again until the expiry.
@@ -485,6 +495,7 @@ void HeldLocks::close(const Closing& how) {
         if (!lingers() || lease->use() == Use::closed) leases.push_back(lease);
     }
     for (Lease* const lease : leases) close_lock(*lease, how);
+    if (!lingers()) renewals_.clear();
     if (how.kind != Closing::Kind::before_exit) exit_grace_.end_all();
 }
 

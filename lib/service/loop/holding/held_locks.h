@@ -10,6 +10,7 @@
 #include "lib/service/loop/context.h"
 #include "lib/service/loop/gauge_watch.h"
 #include "lib/service/loop/holding/exit_grace.h"
+#include "lib/service/loop/holding/renewal_queue.h"
 #include "lib/service/loop/operations.h"
 #include "lib/service/loop/rounds/downgrade.h"
 #include "lib/service/loop/rounds/leases.h"
@@ -24,14 +25,15 @@ Error not_held_error(Hold hold, bool has_expired = false);
 class HeldLocks final : private LeaseEvents,
                         private Extension::Events,
                         private Downgrade::Events,
-                        private Restorer::Events {
+                        private Restorer::Events,
+                        private RenewalQueue::Events {
   public:
     /// `acquirer` is notified when a lock is free again.
     HeldLocks(Context& context, GaugeWatch& gauges, Operations& operations, Leases& leases,
               Rounds& rounds, RetryQueue& retries, Acquirer& acquirer, RestartWatch& restarts);
 
     /// The lock has just been granted.
-    void begin(Lease& lease, const Renewal& renew);
+    void begin(Lease& lease, const Renewal& renewal);
     /// Starts an extension or a downgrade. Those of one lock run one after another.
     void start_extend(OperationState& operation, Lease& lease);
     void start_extend_by_token(OperationState& operation);
@@ -61,8 +63,7 @@ class HeldLocks final : private LeaseEvents,
   private:
     friend class Invariants;
 
-    using NextRenewal = Instant (protocol::RenewalPlan::*)(Instant, Instant, std::uint64_t) const;
-    void plan_renewal(Lease& lease, NextRenewal next);
+    void plan_renewal(Lease& lease);
     void retry_renewal(Lease& lease);
     void plan_proof(Lease& lease);
     void on_key_returned(Lease& lease) override;
@@ -70,6 +71,8 @@ class HeldLocks final : private LeaseEvents,
     void on_repaired(Lease& lease) override { on_lease_timer(lease); }
     void watch(Lease& lease);
     void on_lease_timer(Lease& lease) override;
+    void on_renewal_room(Lease& lease) override;
+    void renew(Lease& lease);
     void on_handle_dropped(Lease& lease) override;
     void extend(Lease& lease, Nanos ttl, bool renewal);
     void on_extended(Extension& extension) override;
@@ -99,6 +102,7 @@ class HeldLocks final : private LeaseEvents,
     Acquirer& acquirer_;
     RestartWatch& restarts_;
     Pool<Downgrade> downgrades_;
+    RenewalQueue renewals_{env_, rounds_, *this};
     ExitGrace exit_grace_{context_, rounds_};
     std::size_t lingering_ = 0;  ///< How many locks a closed service still renews.
     std::size_t lingering_terms_ = 0;

@@ -52,6 +52,7 @@ class Voters {
     BackgroundReleases background;
     Instant last_heard{};  ///< When a node last voted, or became ready.
     std::size_t open_renewals = 0;
+    quorumlock::env::Timer* awaits_renewal_room = nullptr;
     std::uint64_t questions = 0;  ///< The last nodes::Ask::number.
 };
 
