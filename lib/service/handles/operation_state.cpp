@@ -86,7 +86,7 @@ void OperationState::clear() {
     settlement.reset();
     failed.reset();
     attempts = 0;
-    ends_block = by_handoff = lacked_votes = false;
+    ends_block = by_handoff = lacked_votes = awaits_nodes = false;
 }
 
 bool OperationState::orphaned() const noexcept {

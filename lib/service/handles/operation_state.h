@@ -171,6 +171,8 @@ class OperationState final : public ListHook<OperationState>,
     bool by_handoff : 1 = false;
     bool lacked_votes : 1 = false;  ///< Its lock was still completing its votes when it was sent.
     bool after_idle : 1 = false;    ///< No node had voted for a while when the attempt began.
+    bool lacked_nodes : 1 = false;  ///< A node was in its first connect when the attempt began.
+    bool awaits_nodes : 1 = false;  ///< The try asks again when no node is (rule V5).
     Verb verb = Verb::acquire;      ///< An argument. Here it takes no room.
     Target target() const noexcept { return traits_of(verb).target; }
     env::Timer& timer() noexcept { return timer_; }

@@ -68,6 +68,9 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     void report_to_queue(Attempt& attempt);
     std::optional<Nanos> settle(Attempt& attempt);
     bool lost_connections(Attempt& attempt) const;
+    bool has_first_connections();
+    bool can_await_nodes(const OperationState& operation) const;
+    bool needs_late_nodes(Attempt& attempt) const;
     Error error_of(Attempt& attempt, bool waited);
     std::optional<Nanos> quorum_in() const;
 
@@ -82,6 +85,7 @@ class Acquirer final : private Attempt::Events, private WaitQueues::Events {
     Lines lines_;
     WaitQueues queues_;
     Attempts attempts_;
+    bool all_settled_ = false;
     bool warned_of_foreign_key_ = false;
 };
 
