@@ -113,7 +113,7 @@ class Lock {
     ///
     /// Errors: `not_held` if the lock was gone before this call; `no_quorum` if too few nodes
     /// replied within ServiceOptions::outage_grace. The release is then repeated until the service
-    /// closes. In an outage, a close waits for the destructor's release, but not for this one.
+    /// closes. You need not await it: a close waits for it as for the destructor's release.
     Operation<void> release();
     /// Gives the lock up now, and lets the nodes keep it for `delay` from now: up to 24 h, which
     /// may be shorter or longer than its TTL. Once the operation is done, that holds even if this

@@ -9,17 +9,21 @@
 
 namespace quorumlock::detail {
 
-// ---- the end of a block ----
+// ---- a release that was called ----
 
 void BackgroundReleases::prepare_for_exit() { context_.front().on_background_release(); }
 
-void BackgroundReleases::on_block_ended(SharedVerdict verdict, Instant call_end, bool has_failed) {
+void BackgroundReleases::on_unfinished(SharedVerdict verdict, Instant call_end, bool has_failed,
+                                       bool ends_block) {
     // Waiting does not cure any other failure, such as a missing permission.
     if (has_failed && !outage_.has_begun()) return;
     const Instant grace_end = outage_.has_begun() ? outage_.grace_end() : Instant::max();
     if (std::min(call_end, grace_end) <= context_.env().event_now()) return;
-    prepare_for_exit();
-    add({std::move(verdict), protocol::background_release_end(call_end, grace_end)});
+    Entry release{std::move(verdict), protocol::background_release_end(call_end, grace_end)};
+    // Nobody may be waiting for another call, so it gets no exit handler, like a dropped lock.
+    if (ends_block) prepare_for_exit();
+    if (ends_block || !outage_.has_quorum()) return add(std::move(release));
+    last_unfinished_ = std::move(release);
 }
 
 // ---- a dropped lock ----
@@ -67,9 +71,12 @@ void BackgroundReleases::add(Entry release) {
 void BackgroundReleases::update() {
     if (has_given_up_) return;  // Memory may have run out, and this allocates.
     // A node reports its disconnect a moment later, and only then does the grace period begin.
-    if (last_dropped_ && !outage_.has_quorum() && is_disconnected()) {
-        add_dropped(*last_dropped_);
-        last_dropped_.reset();
+    if ((last_dropped_ || last_unfinished_) && !outage_.has_quorum() && is_disconnected()) {
+        if (const auto lock = std::exchange(last_dropped_, {})) add_dropped(*lock);
+        if (auto release = std::exchange(last_unfinished_, {})) {
+            release->end = std::min(release->end, outage_.grace_end());
+            add(*std::move(release));
+        }
     }
     forget_finished();
 }

@@ -1,5 +1,5 @@
-// The releases that no call waits for: those of blocks that have ended in an outage, and those of
-// dropped locks. The nodes repeat them by themselves, and a close or an exit must give them the
+// The releases that no call waits for: those that an outage or a close has interrupted, and those
+// of dropped locks. The nodes repeat them by themselves, and a close or an exit must give them the
 // time. On the loop. Rule R13.
 #pragma once
 
@@ -24,9 +24,9 @@ class BackgroundReleases {
     /// Makes an exit ask this service. Call it before the end of a block returns without its
     /// release, because the program may exit at once.
     void prepare_for_exit();
-    /// The release of a block has ended without a verdict. `call_end`: its limit as a call.
+    /// The round of a release has ended without a verdict. `call_end`: its limit as a call.
     /// `has_failed`: false if a close has interrupted it.
-    void on_block_ended(SharedVerdict verdict, Instant call_end, bool has_failed);
+    void on_unfinished(SharedVerdict verdict, Instant call_end, bool has_failed, bool ends_block);
     /// The handle of a valid lock was dropped, and its undo follows.
     void on_dropped(const Lease& lease);
     /// A node has replied to a release that belongs to no round.
@@ -34,7 +34,7 @@ class BackgroundReleases {
     /// From now on, none is pending.
     void give_up() noexcept { has_given_up_ = true; }
 
-    /// Notices that a dropped lock has met a disconnect. Call it before each is_pending().
+    /// Notices that a release has met a disconnect. Call it before each is_pending().
     void update();
     /// Returns true while a release has no verdict, and has time left.
     bool is_pending() const;
@@ -63,6 +63,7 @@ class BackgroundReleases {
     /// The service may notice a disconnect only after a drop, or by the reply to its undo. Nodes
     /// send undos in order, so the last one stands for all, and a steady drop allocates nothing.
     std::optional<DroppedLock> last_dropped_;
+    std::optional<Entry> last_unfinished_;  ///< The same for a call of release().
     bool has_given_up_ = false;
 };
 

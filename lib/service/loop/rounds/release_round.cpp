@@ -205,9 +205,9 @@ void Release::apply() {
 
 void Release::end() {
     const bool is_unfinished = !decided_ || decision_ == ReleaseDecision::unknown;
-    if (call_.ends_block && judge_.has_verdict() && is_unfinished) {
-        voters_.background.on_block_ended(share_history().verdict, call_.grace_end,
-                                          /*has_failed=*/decided_);
+    if (judge_.has_verdict() && is_unfinished) {
+        voters_.background.on_unfinished(share_history().verdict, call_.grace_end,
+                                         /*has_failed=*/decided_, call_.ends_block);
     }
     judge_.end();
     tidy_up(ReleaseDecision::unknown);
