@@ -160,13 +160,15 @@ void SimClient::acquire() {
         options.wait = std::min(options.wait, Nanos(5 * kMilli));
     }
     options.renew = false;
+    const bool takes_default = resource_ % 2 == 0;
     // A sidecar does not support renewal, and returns the error at once.
     if (!plan_.dapr && luck_.chance(1, 3)) {
-        options.renew = true;
+        options.renew = takes_default ? Renewal() : Renewal(true);
         if (luck_.chance(1, 3)) options.renew.every = std::max(Nanos(kMilli), options.ttl / 4);
         if (luck_.chance(1, 3)) options.renew.max_hold = 2 * options.ttl;
     }
     renewal_ = options.renew;
+    if (plan_.dapr && takes_default) options.renew = {};  // There the default does not renew.
     taking_ = Taking::callback;
     const std::uint64_t way = luck_.below(16);
     if (way == 0) taking_ = Taking::drop;

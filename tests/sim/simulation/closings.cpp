@@ -200,11 +200,12 @@ class Closings {
     }
 
     void run_script(Program& its) {
-        acquire(its, {.renew = true}, [this, &its](Held& held) {
+        acquire(its, {}, [this, &its](Held& held) {
             (void)detail::begin_block(held.lock);
             const Time end = kBegin + luck_.scaled(20 * kMilli, kSecond);
             at(its, end, [this, &its, &held] {
                 if (luck_.chance(1, 3)) {
+                    if (drill_.now() % 2 == 0) (void)held.lock.release();  // Nobody awaits it.
                     held.lock = Lock();
                     // Outside a callback, a destructor would block the whole simulation.
                     return await(its, flush(its, detail::Flush::poll), [this, &its, &held] {
@@ -359,7 +360,8 @@ class Closings {
         for (const Held& held : its.locks) {
             if (!held.is_plain || held.has_ended) continue;
             const bool stays = held.use == Use::until_expiry || kind == Kind::out_of_memory ||
-                               kind == Kind::by_host || kind == Kind::shutdown ||
+                               kind == Kind::by_user || kind == Kind::by_host ||
+                               kind == Kind::shutdown ||
                                (held.use == Use::work && kind != Kind::now);
             demand(its, !stays || is_on_servers(held), "exclusion",
                    "a close releases a lock that may be in use");

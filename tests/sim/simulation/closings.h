@@ -3,10 +3,11 @@
 // demand:
 //
 // - Every close returns, and so does the exit's wait.
-// - The lock of running work stays on the servers, and so does every lock if memory runs out.
+// - A lock that the program still has stays on the servers, unless the close says that no work
+// runs.
 // - On healthy servers, a close for which no work runs any more leaves no lock.
 // - A block that ended in a short outage leaves no lock when the close or the exit's wait returns.
-//   Nor does a lock that was dropped in a short disconnect.
+//   Nor does a lock that was dropped, or released without a wait, in a short disconnect.
 // - While an exit or a destructor waits for such a lock, no observer or password provider is
 // called.
 // - An exit keeps its drain_timeout.
