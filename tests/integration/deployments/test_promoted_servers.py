@@ -36,8 +36,7 @@ def test_a_new_program_with_the_basic_acl_counts_no_vote_of_a_promoted_server():
         nodes = [each.uri.replace("//", "//locks:PASSWORD@") for each in servers]
         witness.command("SET", "orders:1", STRANGER, "PX", 600_000)
         await_age(*servers)
-        # These calls need the third server, and a try waits only 100 ms for its connection (rule A3).
-        assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "without a failover, one key blocks nobody"
+        assert run(nodes, "orders:1").returncode == 0, "without a failover, one key blocks nobody"
 
         promoted.command("REPLICAOF", "127.0.0.1", 1)
         promoted.command("REPLICAOF", "NO", "ONE")
@@ -49,7 +48,7 @@ def test_a_new_program_with_the_basic_acl_counts_no_vote_of_a_promoted_server():
         run_id, history, state, since, *_ = promoted.command("GET", MARK).split()
         assert state == "failover"
         promoted.command("SET", MARK, f"{run_id} {history} {state} {int(since) - 600_000}")
-        assert run(nodes, "orders:1", "--wait", "3s").returncode == 0, "an old failover"
+        assert run(nodes, "orders:1").returncode == 0, "an old failover"
 
 
 @pytest.mark.parametrize("event", ["failover", "resharding"])

@@ -214,7 +214,6 @@ void SimClient::close_service() {
     // Everything else ends with the close.
     judge_.deadlines.cut_all(process_, by_any_clock(service_.longest_lag() + kLook));
     watch_ = watch("close", service_.options().drain_timeout);
-    judge_.exclusion.closing(process_);
     service_.close().then(guarded([this](const Result<void>& result) { on_closed(result); }));
 }
 

@@ -318,7 +318,6 @@ void Simulation::close_all() {
 
 void Simulation::close(SimService& service, std::size_t& open) {
     ++open;
-    judge_->exclusion.closing(service.process());
     service.close().then([this, &service, &open](const Result<void>&) {
         service.when_ended([this, &service, &open](const Result<void>& result) {
             --open;

@@ -144,6 +144,18 @@ TEST_F(BackgroundRelease, a_close_waits_for_a_valid_lock_that_was_dropped) {
     EXPECT_EQ(close_after_drop({.drain_timeout = 200ms}, 30s, 0s), 200ms);
 }
 
+TEST_F(BackgroundRelease, a_close_waits_for_a_release_whose_disconnect_shows_only_afterwards) {
+    open();
+    Lock lock = hold();
+    node().mode = ScriptedNode::Mode::hang;
+    node().unconfirmed_undos = 1;
+    (void)lock.release();
+    Operation<void> closing = world->locks->close();
+    world->env.run();
+    disconnect();
+    EXPECT_EQ(time_of(std::move(closing)), 5s);
+}
+
 TEST_F(BackgroundRelease, a_destructor_waits_for_the_lock_of_work_that_has_thrown) {
     VirtualTime time;
     const ScriptedNodes nodes(1);
@@ -187,7 +199,7 @@ TEST_F(BackgroundRelease, nobody_waits_for_it_after_a_close_or_a_lack_of_memory)
     EXPECT_EQ(flush(Flush::by_user), 0s);
 }
 
-TEST_F(BackgroundRelease, only_a_block_or_a_drop_that_has_a_grace_leaves_one) {
+TEST_F(BackgroundRelease, only_a_release_or_a_drop_that_has_a_grace_leaves_one) {
     const auto wait_after = [this](Nanos ttl, auto give_up) {
         open();
         Lock lock = hold("r", ttl);
@@ -203,7 +215,8 @@ TEST_F(BackgroundRelease, only_a_block_or_a_drop_that_has_a_grace_leaves_one) {
     EXPECT_EQ(wait_after(30s, drop), 5s);
     EXPECT_EQ(wait_after(2s, end_block), 0s);
     EXPECT_EQ(wait_after(2s, drop), 0s);
-    EXPECT_EQ(wait_after(30s, [](Lock& lock) { (void)lock.release(); }), 0s);
+    EXPECT_EQ(wait_after(30s, [](Lock& lock) { (void)lock.release(); }), 5s);
+    EXPECT_EQ(wait_after(2s, [](Lock& lock) { (void)lock.release(); }), 0s);
     EXPECT_EQ(wait_after(30s, detail::ServiceRef::keep_on_nodes), 0s);
     EXPECT_EQ(wait_after(30s, [](Lock& lock) { detail::Core::keep_for(lock, 10s); }), 0s);
 }

@@ -24,6 +24,48 @@ TEST_F(LeftoverKeys, a_program_that_uses_only_one_of_the_servers_keeps_its_lock)
     EXPECT_EQ(world.scripted[0].keys["r"].token, std::string(32, 'a'));
 }
 
+class ConnectingServer : public LeftoverKeys {
+  protected:
+    ConnectingServer() {
+        far().is_ready = far().is_settled = false;
+        far().mode = ScriptedNode::Mode::fail;
+    }
+    ScriptedNode& far() { return world.scripted[2]; }
+};
+
+TEST_F(ConnectingServer, a_try_that_one_key_refuses_waits_for_it) {
+    leave(0, 'a');
+    auto trying = world.open().try_acquire("r");
+    world.env.advance(500ms);
+    const std::size_t attempts = world.nodes[1]->count("acquire");
+    world.env.advance(300ms);
+    ASSERT_FALSE(trying.done());
+    EXPECT_EQ(world.nodes[1]->count("acquire"), attempts);
+    EXPECT_FALSE(world.nodes[1]->holds("r")) << "it keeps no vote meanwhile";
+    far().mode = ScriptedNode::Mode::normal;
+    far().change(/*ready_now=*/true, /*settled_now=*/true);
+    EXPECT_TRUE(world.after(10ms, std::move(trying)));
+}
+
+TEST_F(ConnectingServer, the_try_fails_when_its_first_connect_does) {
+    leave(0, 'a');
+    auto trying = world.open().try_acquire("r");
+    world.env.advance(1s);
+    far().change(/*ready_now=*/false, /*settled_now=*/true);
+    world.env.advance(200ms);
+    ASSERT_TRUE(trying.done());
+    EXPECT_EQ(trying.get().error().code(), Errc::contended);
+}
+
+TEST_F(ConnectingServer, a_try_that_meets_a_holder_does_not_wait_for_it) {
+    leave(0, 'a');
+    leave(1, 'a');
+    auto trying = world.open().try_acquire("r");
+    world.env.advance(110ms);
+    ASSERT_TRUE(trying.done());
+    EXPECT_EQ(trying.get().error().code(), Errc::contended);
+}
+
 TEST_F(LeftoverKeys, a_waiter_leaves_them_and_names_the_remedy) {
     leave(0, 'a');
     leave(1, 'b');
