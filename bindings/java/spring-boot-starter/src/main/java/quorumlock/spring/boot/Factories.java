@@ -37,11 +37,13 @@ final class Factories {
             }
         });
         if (all.isEmpty() || databases.contains(wanted.database())) {
-            warnIfPrimaryDiffers(wanted, context);
+            checkPrimary(wanted, context);
             return wanted.database();
         }
         if (databases.size() == 1) {
-            return databases.iterator().next();
+            int only = databases.iterator().next();
+            checkPrimary(new Location(wanted.servers(), wanted.master(), only), context);
+            return only;
         }
         if (unknown.isEmpty()) {
             throw new IllegalArgumentException("quorumlock.use-spring-data-redis: none of the beans " + all.keySet() + " uses " + wanted
@@ -52,13 +54,14 @@ final class Factories {
     }
 
     /** Other libraries lock through the primary factory. Moving our locks there would give two holders during a deployment. */
-    private static void warnIfPrimaryDiffers(Location ours, ApplicationContext context) {
+    private static void checkPrimary(Location ours, ApplicationContext context) {
         Location primary = locationOf(context.getBeanProvider(RedisConnectionFactory.class).getIfUnique());
         if (primary != null
                 && (primary.database() != ours.database() || !primary.overlaps(ours) && !primary.servers().equals(UNDISCLOSED))) {
-            LOG.log(Level.WARNING, "the locks use " + ours + ", but the @Primary connection factory uses " + primary
-                    + ", so a library that locks through that factory does not see them. If that is intended, set"
-                    + " quorumlock.spring-data-database=" + ours.database());
+            throw new IllegalArgumentException("quorumlock.use-spring-data-redis: the locks would use " + ours
+                    + ", but the @Primary connection factory uses " + primary + ", so a library that locks through that factory would"
+                    + " not see them. If that is intended, set quorumlock.spring-data-database=" + ours.database()
+                    + ". Otherwise stop all instances, and set quorumlock.nodes");
         }
     }
 

@@ -152,15 +152,19 @@ class StarterTest {
                 .run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri).hasMessageContaining("[own]"));
     }
 
-    @ParameterizedTest
-    @ValueSource(ints = {0, 3})
-    void aPrimaryFactoryOnAnotherDatabaseGetsAWarningAndMovesNoLock(int database) {
+    @Test
+    void aPrimaryFactoryOnAnotherDatabaseIsRefusedUntilTheUserChooses() {
         LettuceConnectionFactory primary = new LettuceConnectionFactory("a.invalid", 1);
-        primary.getStandaloneConfiguration().setDatabase(database);
-        springData("host=a.invalid port=1").withBean("main", LettuceConnectionFactory.class, () -> primary, bean -> bean.setPrimary(true))
-                .withBean("cache", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("a.invalid", 1))
+        var both = springData("host=a.invalid port=1")
+                .withBean("main", LettuceConnectionFactory.class, () -> primary, bean -> bean.setPrimary(true))
+                .withBean("cache", LettuceConnectionFactory.class, () -> new LettuceConnectionFactory("a.invalid", 1));
+        both.run(context -> assertThat(new SpringDataRedis(context, "3.5.0").uri()).isEqualTo("redis+auto://a.invalid:1"));
+        primary.getStandaloneConfiguration().setDatabase(3);
+        both.run(context -> assertThatThrownBy(new SpringDataRedis(context, "3.5.0")::uri)
+                .hasMessageMatching(".*database 0 .*@Primary.*database 3 .*spring-data-database=0.*"));
+        both.withPropertyValues("quorumlock.spring-data-database=0")
                 .run(context -> assertThat(new SpringDataRedis(context, "3.5.0").uri()).isEqualTo("redis+auto://a.invalid:1"));
-        assertThat(warnings).hasSize(database == 0 ? 0 : 1).allMatch(text -> text.matches(".*database 0 .*@Primary.*database 3 .*"));
+        assertThat(warnings).isEmpty();
     }
 
     @Test
