@@ -17,6 +17,7 @@ from redis_servers import HOST, ask
 
 sys.path.extend([str(ROOT / "benchmarks"), str(ROOT / "benchmarks/peers")])
 import headline
+import catching_up
 import install
 import ratios
 import report
@@ -98,6 +99,11 @@ def test_the_chart_has_the_median_of_the_repetitions_and_no_bar_for_a_failure():
 def test_contention_is_measured(workload, case, figure, tmp_path):
     [libraries] = run(workload, tmp_path, "--seconds", "1", "--case", case).values()
     assert libraries["quorumlock"][0][figure] > 0
+
+
+def test_catching_up_after_a_stall_is_measured():
+    found = catching_up.measure(BIN / "quorumlock", 1000, ttl=10)
+    assert found["lost"] == 0 and found["cpu_us"] > 0
 
 
 def test_names_are_counted_in_round_trips(tmp_path):
