@@ -17,14 +17,14 @@ int main() {
     auto locks = NamedLocks::open(node_uris());
     if (!locks) return std::puts(locks.error().to_string().c_str()), 1;
 
-    // Without a result. The lease ends 60 s from now when no expiry is given.
+    // Without a result. The lock is renewed while the function runs.
     auto report = locks->execute("report", [] { std::puts("writing the report"); });
     if (!report) {
         std::printf("an outage: %s\n", report.error().message().c_str());
     } else if (!report->ran()) {
         std::puts("somebody else is writing it");
     } else if (!report->held()) {
-        std::puts("it took longer than the lease: somebody else may have written, too");
+        std::puts("the lock was lost: somebody else may have written, too");
     }
 
     // With one. That f found nothing is f's own answer, and not the same as "did not run".

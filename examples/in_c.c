@@ -16,7 +16,7 @@ static ql_code finish(ql_ticket *ticket) {
 }
 
 static ql_code ship(ql_service *locks) {
-    ql_acquire_options options = {.size = sizeof options, .wait = 5000, .renew = 1};
+    ql_acquire_options options = {.size = sizeof options, .wait = 5000};
     ql_ticket *ticket = ql_acquire(locks, "orders:42", &options);
     ql_wait(ticket, -1);
     ql_lock *lock = ql_take_lock(ticket);
@@ -50,7 +50,7 @@ static void stop(int number) { stopping = number; }
 
 static ql_code ship_all(ql_service *locks, int orders) {
     signal(SIGTERM, stop);
-    ql_acquire_options options = {.size = sizeof options, .wait = 3600000, .renew = 1};
+    ql_acquire_options options = {.size = sizeof options, .wait = 3600000};
     ql_code code = QL_OK;
     while (orders-- > 0 && code == QL_OK && !stopping) {
         ql_ticket *ticket = ql_acquire(locks, "orders", &options);

@@ -12,7 +12,6 @@ Owned<ql_lock> acquire(ql_service* locks, const char* name) {
     ql_acquire_options options{};
     options.size = sizeof options;
     options.wait = 5000;
-    options.renew = 1;
     const Owned<ql_ticket> ticket(ql_acquire(locks, name, &options), ql_ticket_free);
     ql_wait(ticket.get(), -1);
     if (ql_result(ticket.get()) != QL_OK) std::fprintf(stderr, "%s\n", ql_message(ticket.get()));

@@ -34,7 +34,8 @@ inline int say(const char* who, Written written) {
 
 inline int both_writers(quorumlock::LockService& service, const Write& write) {
     using namespace std::chrono_literals;
-    auto slow = service.acquire("document:7", {.ttl = 500ms, .wait = 10s}).get();
+    // A stopped process renews nothing. This one only pretends to be stopped.
+    auto slow = service.acquire("document:7", {.ttl = 500ms, .wait = 10s, .renew = false}).get();
     if (!slow) return std::puts(slow.error().to_string().c_str()), 1;
     // ... it reads the document, and is then stopped for longer than its lease: a full disk, a
     // debugger, a machine that was suspended. Meanwhile another gets the lock, and works.
@@ -52,7 +53,7 @@ inline int both_writers(quorumlock::LockService& service, const Write& write) {
 inline int one_writer(quorumlock::LockService& service, const Write& write, const std::string& text,
                       std::chrono::milliseconds ttl) {
     using namespace std::chrono_literals;
-    auto lock = service.acquire("document:7", {.ttl = ttl, .wait = 30s}).get();
+    auto lock = service.acquire("document:7", {.ttl = ttl, .wait = 30s, .renew = false}).get();
     if (!lock) return std::puts(lock.error().to_string().c_str()), 1;
     std::printf("holding, fence %llu\n", static_cast<unsigned long long>(lock->fence()));
     std::fflush(stdout);

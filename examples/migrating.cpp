@@ -47,7 +47,7 @@ int with_set_nx(redisContext* redis, const Work& write_order) {
 }
 
 int instead_of_set_nx(Locks& locks, const Work& write_order) {
-    auto lock = locks->try_acquire("orders:42", {.ttl = 30s, .renew = true}).get();
+    auto lock = locks->try_acquire("orders:42", {.ttl = 30s}).get();
     if (!lock) return 1;  // lock.error() says why
     write_order();
     if (!lock->release().get()) return 1;  // the lock was lost, or the servers are down
@@ -55,7 +55,7 @@ int instead_of_set_nx(Locks& locks, const Work& write_order) {
 }
 
 int instead_of_redlock_cpp(Locks& locks, const Work& write_order) {
-    auto lock = locks->acquire("orders:42", {.ttl = 10s, .wait = 600ms, .renew = true}).get();
+    auto lock = locks->acquire("orders:42", {.ttl = 10s, .wait = 600ms}).get();
     if (!lock) return 1;
     write_order();
     if (!lock->release().get()) return 1;

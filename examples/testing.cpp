@@ -43,7 +43,7 @@ TEST(Lock, is_lost_when_the_servers_fail) {
     VirtualTime time;
     ScriptedNodes servers(3);
     LockService locks = time.open({.nodes = servers.factories()}).value();
-    auto lock = locks.acquire("report", {.ttl = 30s, .renew = true}).get().value();
+    auto lock = locks.acquire("report", {.ttl = 30s}).get().value();
     time.advance(1h);  // takes no time
     EXPECT_TRUE(lock.held());
     servers.set_all(ScriptedNode::Mode::fail);

@@ -39,7 +39,7 @@ void acquire(LockService& locks) {
 }
 
 void run_a_function(LockService& locks) {
-    auto total = locks.with_lock("orders", {.renew = true}, [](Lock&) { return count_orders(); });
+    auto total = locks.with_lock("orders", {}, [](Lock&) { return count_orders(); });
     if (!total) std::cerr << total.error() << '\n';
 }
 

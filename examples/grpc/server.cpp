@@ -99,7 +99,7 @@ struct Orders : shop::Orders::CallbackService {
         const auto name = "orders:" + std::to_string(payment->order());
         // The deadline may have passed. Without one, it is time_point::max().
         const auto wait = std::clamp<Clock::duration>(context->deadline() - Clock::now(), 1ms, 20s);
-        auto acquire = locks.acquire(name, {.wait = wait, .renew = true}, call->stop.get_token());
+        auto acquire = locks.acquire(name, {.wait = wait}, call->stop.get_token());
         acquire.then([=, this](Result<Lock> acquired) {
             if (!acquired) return call->Finish(status_of(acquired.error()));
             auto lock = std::make_shared<Lock>(std::move(*acquired));

@@ -74,7 +74,7 @@ int leader(Locks& locks) {
 }
 
 int semaphores(Locks& locks) {
-    auto slot = locks->acquire_slot("crawler", 5, {.ttl = 30s, .wait = 1h, .renew = true}).get();
+    auto slot = locks->acquire_slot("crawler", 5, {.ttl = 30s, .wait = 1h}).get();
     if (!slot) {
         std::cerr << slot.error() << '\n';  // all five are taken
         return 1;
@@ -84,7 +84,7 @@ int semaphores(Locks& locks) {
 }
 
 int read_write(Locks& locks) {
-    auto lock = locks->acquire("prices", {.wait = 1min, .renew = true, .shared = true}).get();
+    auto lock = locks->acquire("prices", {.wait = 1min, .shared = true}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;
@@ -133,7 +133,7 @@ int hand_over(Locks& locks) {
 }
 
 int long_jobs(Locks& locks) {
-    auto lock = locks->acquire("import", {.ttl = 30s, .renew = true}).get();
+    auto lock = locks->acquire("import", {.ttl = 30s}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;
@@ -150,7 +150,7 @@ int long_jobs(Locks& locks) {
 }
 
 int database_row(Locks& locks) {
-    auto lock = locks->acquire("accounts:7", {.wait = 5s, .renew = true}).get();
+    auto lock = locks->acquire("accounts:7", {.wait = 5s}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;
@@ -161,7 +161,7 @@ int database_row(Locks& locks) {
 }
 
 int labels(Locks& locks) {
-    auto lock = locks->acquire("orders:42", {.renew = true, .label = "Ann"}).get();
+    auto lock = locks->acquire("orders:42", {.label = "Ann"}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;

@@ -13,8 +13,8 @@ int main(void) {
         return 1;
     }
 
-    /* The lock expires after 30 s. If your work may take longer, add .renew = 1. */
-    ql_acquire_options options = {.size = sizeof options, .ttl = 30000, .wait = 5000};
+    /* Wait up to 5 s for the lock, and renew it until it is released. */
+    ql_acquire_options options = {.size = sizeof options, .wait = 5000};
     ql_ticket *ticket = ql_acquire(locks, "orders:42", &options);
     ql_wait(ticket, -1);
     ql_lock *lock = ql_take_lock(ticket);

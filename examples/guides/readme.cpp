@@ -11,7 +11,7 @@ int main() {
         return 1;
     }
     // Wait up to 5 s for the lock, and renew it until it is released.
-    auto lock = locks->acquire("orders:42", {.wait = 5s, .renew = true}).get();
+    auto lock = locks->acquire("orders:42", {.wait = 5s}).get();
     if (!lock) {
         std::cerr << lock.error() << '\n';
         return 1;
