@@ -62,7 +62,10 @@ int run(uv_loop_t& loop) {
     auto locks = LockService::open("memory:", {.loop = &loop});
     if (!locks) return 1;
     locks->acquire("orders:42").then([&](Result<Lock> lock) {
-        if (lock) ship_order();
+        if (lock) {
+            ship_order();
+            lock->release();
+        }
         locks->close();  // an open service keeps the loop running
     });
     return uv_run(&loop, UV_RUN_DEFAULT);
