@@ -206,6 +206,7 @@ async function play({ options = {}, steps }) {
     resign: (step) => named[step.election].election.resign(),
     leader: async (step) => (await service.observeLeader(step.name).next()).value.holder !== null,
     close: () => service.close(),
+    close_now: () => service.closeNow(),
     async work({ kind, name, ttl, as }) {
       const its = named[as] = {}
       await new Promise((begun, failed) => {
@@ -235,7 +236,7 @@ async function play({ options = {}, steps }) {
       assert.deepEqual({ step, outcome: await outcome(step) }, { step, outcome: step.expect ?? 'ok' })
     }
   } finally {
-    await service.close().catch(() => {})
+    await service.closeNow().catch(() => {})
     await own.stop()
   }
 }

@@ -62,7 +62,7 @@ def members(code, name, fields):
         for label in re.findall(r"\b(public|protected|private)\s*:(?!:)", statement):
             public = label == "public"
         statement = re.sub(r"\b(?:public|protected|private)\s*:(?!:)", "", statement).strip()
-        if not public or re.match(r"(?:friend|using|static_assert|template\s*<[^>]*>\s*friend)\b",
+        if not public or re.match(r"(?:class|friend|using|static_assert|template\s*<[^>]*>\s*friend)\b",
                                   statement):
             continue
         if "operator" in statement:

@@ -94,7 +94,7 @@ internal static class HandleTests
             if (i % 2 == 0) await Task.WhenAll(steps.Select(Task.Run));
             else foreach (var step in steps) await step();
             await Task.WhenAny(waiter);
-            True(waiter.Exception?.InnerException is ObjectDisposedException || !(await waiter).IsHeld);
+            if (waiter.Exception?.InnerException is not ObjectDisposedException) await (await waiter).DisposeAsync();
             True(!held.IsHeld && !election.IsLeader && election.Completion.IsCompletedSuccessfully);
             await Throws<ObjectDisposedException>(async () => await locks.AcquireAsync("a"));
             await Throws<ObjectDisposedException>(() => held.ExtendAsync(Patience));

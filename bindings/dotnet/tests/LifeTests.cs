@@ -7,7 +7,7 @@ internal static class LifeTests
 {
     private static readonly LockOptions Short = new() { Ttl = TimeSpan.FromSeconds(3) };
 
-    public static async Task A_host_leaves_all_locks_to_their_holders_but_an_explicit_dispose_releases_handles()
+    public static async Task A_host_and_an_explicit_dispose_leave_all_locks_to_their_holders()
     {
         await using var servers = await Servers.Start(1);
         await using var other = Open(servers.Uris);
@@ -26,7 +26,9 @@ internal static class LifeTests
         await using var second = Competition.Provider(services => services.AddRedisDistributedLock(servers.Uris));
         held = await second.GetRequiredService<LockService>().AcquireAsync("handle");
         await second.GetRequiredService<LockService>().DisposeAsync();
-        True(!held.IsHeld && await IsFree(other, "handle"));
+        True(held.IsHeld && !await IsFree(other, "handle"));
+        await held.CompleteAsync();
+        True(await IsFree(other, "handle"));
     }
 
     public static async Task Work_that_closes_its_service_keeps_its_lock_and_hears_of_a_loss()

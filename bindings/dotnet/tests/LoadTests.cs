@@ -58,10 +58,11 @@ internal static class ExitTests
         foreach (string how in new[] { "return", "exit", "dispose" })
         {
             using var child = Servers.Run(Environment.ProcessPath!, "--child", how, servers.Uris);
-            Equal(how == "dispose" ? "False" : "True", (await child.StandardOutput.ReadToEndAsync()).Trim());
+            Equal("True", (await child.StandardOutput.ReadToEndAsync()).Trim());
             await child.WaitForExitAsync();
             Equal(7, child.ExitCode);
-            True(await IsFree(locks, how));
+            if (how == "dispose") await Until(() => IsFree(locks, how)); // A lock that a close has spared outlasts the exit for a moment.
+            else True(await IsFree(locks, how));
         }
     }
 

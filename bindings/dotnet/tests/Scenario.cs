@@ -43,7 +43,7 @@ internal sealed class Scenario
         }
         finally
         {
-            foreach (var service in player.opened) await service.DisposeAsync();
+            foreach (var service in player.opened) await service.CloseNowAsync();
         }
     }
 
@@ -87,6 +87,7 @@ internal sealed class Scenario
         "sleep" => await Done(Task.Delay(Time("ms"))),
         "open" => await Done(Open((string?)step["uris"] ?? servers.Uris, step["options"])),
         "close" => await Done(Locks.DisposeAsync().AsTask()),
+        "close_now" => await Done(Locks.CloseNowAsync().AsTask()),
         "acquire" => await Acquire(),
         "adopt" => Keep(await Locks.AdoptAsync(Lock.HandOver(), Options() with { Wait = null })),
         "held" => Lock.IsHeld ? "true" : "false",
@@ -174,7 +175,7 @@ internal sealed class Scenario
     {
         Ttl = Time(step["ttl"]),
         Wait = WaitOption(),
-        Renew = (bool?)step["renew"] ?? step["name"] is JsonArray,
+        Renew = (bool?)step["renew"],
         RenewEvery = Time(step["renew_every"]),
         MaxHold = Time(step["max_hold"]),
         Fence = (bool?)step["fence"] ?? true,

@@ -108,6 +108,7 @@ def locks(servers, request):
     options = {"node_timeout": 5} if request.node.get_closest_marker("short_ttl") else {}
     with quorumlock.connect(servers.uris, **options) as locks:
         yield locks
+        locks.close_now()
 
 
 @pytest.fixture

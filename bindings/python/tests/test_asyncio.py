@@ -220,9 +220,10 @@ def test_a_service_in_async_with(run, servers, name):
             lock = await locks.acquire(name)
             waiting = asyncio.ensure_future(locks.acquire(name, wait=None).__aenter__())
             await asyncio.sleep(0.05)
-        assert not lock.held()
+        assert lock.held()
         with pytest.raises(quorumlock.Closed):
             await waiting
+        await lock.arelease()
 
     run(main())
 

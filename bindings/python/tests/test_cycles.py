@@ -63,6 +63,7 @@ Cycle(locks, lock, last_words=lambda *_: print(rival.inspect(name).holder is not
 del locks, lock
 gc.collect()
 thread.join(30)
-print(rival.inspect(name).holder is None and not thread.is_alive())
+rival.acquire(name, wait=10).get().release()  # The lock may be freed after its service.
+print(not thread.is_alive())
 """
     assert run_python(START + program, servers.uris, name) == ("True\nTrue\n", "")

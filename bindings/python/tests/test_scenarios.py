@@ -1,6 +1,7 @@
 """Runs bindings/scenarios.json, which explains its steps: with blocking calls, and in asyncio."""
 
 import asyncio
+import contextlib
 import json
 import pathlib
 import queue
@@ -82,9 +83,9 @@ class Player:
         await asyncio.sleep(ms / 1000)
         return "ok"
 
-    async def acquire(self, name, renew=False, cancel_after=None, **options):
+    async def acquire(self, name, cancel_after=None, **options):
         known_as = options.pop("as", None)
-        start = self.service.acquire(name, renew=renew, **in_seconds(options))
+        start = self.service.acquire(name, **in_seconds(options))
         if cancel_after is not None:
             with pytest.raises(asyncio.TimeoutError):
                 await asyncio.wait_for(start, cancel_after / 1000)
@@ -320,6 +321,10 @@ class Player:
         await self.call(self.service, "close")
         return "ok"
 
+    async def close_now(self):
+        await self.call(self.service, "close_now")
+        return "ok"
+
 
 @pytest.mark.filterwarnings("ignore:the wait .* blocks the event loop")  # The player is async.
 @pytest.mark.parametrize("in_asyncio", [False, True], ids=["blocking", "asyncio"])
@@ -333,5 +338,7 @@ def test_scenario(new_servers, scenario, in_asyncio):
             election.resign()
         for thread in player.owners.values():
             thread.shutdown()
+        with contextlib.suppress(quorumlock.LockError):
+            player.service.close_now()
 
     asyncio.run(play())

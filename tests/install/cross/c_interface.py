@@ -164,3 +164,6 @@ class Client:
 
     def close(self):
         return self.wait(self.call("ql_close", self.service))
+
+    def close_now(self):
+        return self.wait(self.call("ql_close_now", self.service))

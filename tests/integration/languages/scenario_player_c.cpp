@@ -119,6 +119,7 @@ class CPlayer final : public ScenarioPlayer {
 
     void add_service_steps() {
         steps["open"] = [this](const Json& step) { return open(step); };
+        steps["close_now"] = [this](const Json&) { return outcome(ql_close_now(service_)); };
         steps["close"] = [this](const Json&) { return outcome(ql_close(service_)); };
         steps["metric"] = [this](const Json& step) { return metric(step); };
         steps["nodes"] = [this](const Json&) -> Json {

@@ -153,6 +153,7 @@ class CppPlayer final : public ScenarioPlayer {
 
     void add_service_steps() {
         steps["open"] = [this](const Json& step) { return open(step); };
+        steps["close_now"] = [this](const Json&) { return outcome(service_->close_now()); };
         steps["close"] = [this](const Json&) { return outcome(service_->close()); };
         steps["metric"] = [this](const Json& step) { return metric(step); };
         steps["nodes"] = [this](const Json&) -> Json {

@@ -118,7 +118,7 @@ AT_RUN_TIME = [
      "never looked at the result"),
     ('auto lock = locks.acquire("taken").as_future(); lock.wait();', "never looked at the result"),
     ('auto own = LockService::open("memory:", {.node_timeout = 20s}).value(); auto lock = own.acquire("a").get();'
-     "own = std::move(locks);", "its LockService was destroyed"),
+     "own = std::move(locks);", "keeps these locks until the program releases them"),
     ('auto lock = locks.acquire("a", {.ttl = 300ms, .wait = 20s, .renew = false}).get();'
      "while (lock->held()) std::this_thread::sleep_for(10ms);"
      '(void)locks.inspect("a").get(); (void)locks.inspect("a").get();', "set the option renew"),

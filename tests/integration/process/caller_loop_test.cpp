@@ -65,7 +65,7 @@ TEST_F(CallerLoopTest, on_warning_hears_of_no_lock_after_the_destructor) {
     open({.on_warning = [&](std::string_view text) {
         warnings += text.starts_with("the lock ") ? 1 : 0;
     }});
-    const std::optional<Lock> outliving = acquire("r", {.ttl = kLongTtl});
+    const std::optional<Lock> outliving = acquire("r", {.ttl = 1s, .wait = 20s, .renew = false});
     ASSERT_TRUE(outliving);
     service_.reset();
     run();
@@ -211,8 +211,8 @@ TEST_F(CallerLoopTest, a_service_destroyed_without_close_still_gives_the_loop_ba
     service_.reset();
     EXPECT_LT(watch.elapsed(), 20s);
     for (int i = 0; i < kNodes; ++i) server(i).resume();
-    run();
-    EXPECT_FALSE(kept->held());
+    uv_run(&loop_, UV_RUN_NOWAIT);
+    EXPECT_TRUE(kept->held());
     kept.reset();
     run();
     EXPECT_TRUE(clean("r"));

@@ -326,6 +326,8 @@ class Closings {
             its.state->post([&core = its.state->core()] { core.on_out_of_memory(); });
             return at(its, drill_.now() + 100 * kMilli, judge);
         }
+        if (kind == Kind::now && its.service.is_open())
+            return await(its, its.service.locks().close_now(), judge);
         if (kind != Kind::shutdown)
             return await(its, detail::ServiceState::close(its.state, {kind}), judge);
         if (!its.service.is_open()) return;

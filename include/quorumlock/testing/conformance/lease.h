@@ -198,7 +198,7 @@ TEST_P(ProviderTest, a_release_in_time_is_not_a_loss) {
 // A renewed lock outlives its ttl.
 TEST_P(ProviderTest, renewal_keeps_a_lock_beyond_its_ttl) {
     if (!can_extend()) return;
-    Lock lock = must_acquire("r", {.ttl = 1s, .renew = true});
+    Lock lock = must_acquire("r", {.ttl = 1s});
     const Instant first_end = lock.validity_end();
     ASSERT_TRUE(eventually([&] { return lock.validity_end() > first_end + 1s; }));
     EXPECT_TRUE(lock.held());

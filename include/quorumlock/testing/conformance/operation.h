@@ -185,6 +185,16 @@ TEST_P(ProviderTest, close_now_releases_what_is_held) {
     EXPECT_EQ(nodes_holding(rival(), "r"), 0);
 }
 
+TEST_P(ProviderTest, close_leaves_a_lock_to_its_holder) {
+    if (!provider().shared) GTEST_SKIP() << "the nodes end with their service";
+    Lock held = must_acquire("r", {.ttl = kLongTtl});
+    EXPECT_TRUE(is_ok(service().close().get()));
+    EXPECT_TRUE(held.held());
+    EXPECT_TRUE(fails_with(Errc::contended, rival().try_acquire("r").get()));
+    EXPECT_TRUE(is_ok(held.release().get()));
+    EXPECT_TRUE(nothing_left(rival(), "r"));
+}
+
 // Destructors in any order, on any thread, are quiet.
 TEST_P(ProviderTest, a_lock_may_outlive_its_service) {
     std::optional<Lock> held;

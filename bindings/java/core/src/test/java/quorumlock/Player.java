@@ -108,6 +108,7 @@ final class Player implements AutoCloseable {
             case "sleep" -> Thread.sleep(step.get("ms").asLong());
             case "open" -> open(step);
             case "close" -> service.close();
+            case "close_now" -> service.closeNow();
             case "acquire" -> locks.put(step.path("as").asText(), acquire(step));
             case "adopt" -> locks.put(step.get("as").asText(), service.adopt(lock.handOver(), options(step)));
             case "fences" -> assertThat(lock.fences()).hasSize(step.get("count").asInt()).doesNotContain(0L);
@@ -199,7 +200,7 @@ final class Player implements AutoCloseable {
         boolean several = step.get("name").isArray();
         String name = step.get("name").asText();
         Duration wait = time(step, "wait");
-        LockOptions options = options(step).renew(step.path("renew").asBoolean(several));
+        LockOptions options = step.has("renew") ? options(step).renew(step.get("renew").asBoolean()) : options(step);
         if (async) {
             CompletableFuture<LockHandle> lock =
                     several ? service.acquireAllAsync(names, wait, options) : service.acquireAsync(name, wait, options);
@@ -340,6 +341,6 @@ final class Player implements AutoCloseable {
     public void close() {
         works.values().forEach(work -> work.mayEnd().complete(null));
         owners.values().forEach(ExecutorService::shutdownNow);
-        services.forEach(LockService::close);
+        services.forEach(LockService::closeNow);
     }
 }
