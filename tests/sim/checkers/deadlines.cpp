@@ -30,9 +30,10 @@ void Deadlines::cut(Watch& watch, Nanos bound) {
     watch.stolen = watch.process->stolen();
 }
 
-void Deadlines::cut_all(SimProcess& process, Nanos bound) {
+void Deadlines::cut_all(SimProcess& process, Nanos bound, bool spares_locks) {
     for (Watch& watch : watches_) {
-        if (watch.process == &process) cut(watch, bound + watch.lingers);
+        if (watch.process == &process && !(spares_locks && watch.has_lock))
+            cut(watch, bound + watch.lingers);
     }
 }
 

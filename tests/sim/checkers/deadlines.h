@@ -18,7 +18,8 @@ struct Watch {
     std::int64_t due = 0;  ///< By the process's clock.
     Time stolen = 0;       ///< Time for which the process could not run, when `due` was set.
     bool open = false;
-    Nanos lingers{0};  ///< Rule R6: for how long its work may outlast a close.
+    bool has_lock = false;  ///< It is a call on a lock that the program has.
+    Nanos lingers{0};       ///< Rule R6: for how long its work may outlast a close.
     /// For a call without a deadline: when it began. It may wait for new connections for 2 s after
     /// a pause of its process (rule A13).
     std::optional<Time> may_recheck_from{};
@@ -37,7 +38,7 @@ class Deadlines {
     void forget(Watch& watch) noexcept { watch.open = false; }
     /// The process has died, so its operations need not end.
     void forget(SimProcess& process);
-    void cut_all(SimProcess& process, Nanos bound);
+    void cut_all(SimProcess& process, Nanos bound, bool spares_locks);
     /// The run is over.
     void finish();
 

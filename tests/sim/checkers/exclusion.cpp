@@ -33,7 +33,8 @@ Exclusion::Exclusion(World& world, Ledger& ledger, Renewals& renewals, const Cov
       cover_(cover),
       votes_(votes),
       verdict_(verdict),
-      recent_(ledger.plan().resources.size()) {}
+      recent_(ledger.plan().resources.size()),
+      closed_(ledger.plan().processes.size()) {}
 
 Exclusion::~Exclusion() = default;
 
@@ -157,7 +158,13 @@ void Exclusion::check_promise(Belief& belief) {
                                     " nodes were asked so late that t0 + ttl - drift reaches it");
 }
 
+/// Whether its service has called close_now().
+bool Exclusion::is_closed(const Belief& belief) const noexcept {
+    return belief.attempt->service <= closed_[static_cast<std::size_t>(belief.process->index())];
+}
+
 void Exclusion::check_patience(Belief& belief) {
+    if (is_closed(belief)) return;
     // Rule G7: on the only server, the counter may show that another client came before the key
     // was back.
     if (ledger_.nodes() == 1 && belief.attempt->votes[0].set_at > belief.begin) return;
@@ -331,7 +338,7 @@ void Exclusion::finish(Belief& belief, Time at) {
     check_excused(belief);
     check_backing(belief);
     note_weakness(belief);
-    if (at >= belief.until && !belief.let_go && belief.process != nullptr) {
+    if (at >= belief.until && !belief.let_go && belief.process != nullptr && !is_closed(belief)) {
         renewals_.expired(*belief.process, *belief.attempt, belief.begin, belief.until);
     }
     if (belief.weak_since != kNever) {
@@ -358,6 +365,10 @@ void Exclusion::clock_changed(SimProcess& process) {
         belief->until = process.clock().when(belief->validity_end);
         world_.arm(*belief, belief->until);
     }
+}
+
+void Exclusion::closing(const SimProcess& process) {
+    closed_[static_cast<std::size_t>(process.index())] = process.service;
 }
 
 void Exclusion::died(SimProcess& process) {

@@ -95,6 +95,8 @@ class Exclusion {
     void clock_changed(SimProcess& process);
     /// The process is dead, so all its beliefs end.
     void died(SimProcess& process);
+    /// The current service of this process calls close_now(), so its locks end.
+    void closing(const SimProcess& process);
     /// A vote of this attempt has changed.
     void votes_changed(Attempt& attempt);
 
@@ -113,6 +115,7 @@ class Exclusion {
     void check_backing(Belief& belief);
     void check_cover(const Belief& belief);
     void check_promise(Belief& belief);
+    bool is_closed(const Belief& belief) const noexcept;
     void check_patience(Belief& belief);
     bool share_a_node(const Belief& one, const Belief& two);
     std::string_view excuse_for(const Belief& one, const Belief& two);
@@ -135,6 +138,8 @@ class Exclusion {
     /// Ended with their validity, and not released yet.
     std::vector<Belief*> expired_;
     std::vector<std::vector<Belief*>> recent_;  ///< By resource, including those that are over.
+    /// By process: its last service that has called close_now().
+    std::vector<int> closed_;
     int grants_ = 0;
     int excused_overlaps_ = 0;
     std::map<std::string_view, std::int64_t> excuses_;

@@ -27,7 +27,20 @@ void Leftovers::unlooked(int process, int resource, int by) {
     if (known.unlooked[i] == 0) known.looked_at[i] = world_.now();
 }
 
-void Leftovers::let_go(Attempt& attempt) {
+/// Rule R6. The program may still work under a spared lock that is lost, so its keys stay.
+bool Leftovers::is_spared(const Attempt& attempt) const {
+    const auto found = sparing_.find({attempt.process, attempt.service});
+    if (found == sparing_.end()) return false;
+    return attempt.belief != nullptr ||
+           found->second[static_cast<std::size_t>(attempt.resource)] > 0;
+}
+
+void Leftovers::spares(int process, int service) {
+    sparing_[{process, service}] = known_[static_cast<std::size_t>(process)].unlooked;
+}
+
+void Leftovers::let_go(Attempt& attempt, bool was_held) {
+    if (!was_held && is_spared(attempt)) return left(attempt);
     if (closed_.contains({attempt.process, attempt.service})) return;  // Nobody can release it.
     attempt.claim = Attempt::Claim::none;
     attempt.let_go = world_.now();
@@ -91,6 +104,7 @@ void Leftovers::closed(int process, int service, std::uint32_t named) {
     closed_[{process, service}] = named;
     for (Attempt* const attempt : open_) {
         if (attempt->process != process || attempt->service != service) continue;
+        if (attempt->claim == Attempt::Claim::some && is_spared(*attempt)) left(*attempt);
         if (attempt->claim == Attempt::Claim::left) continue;
         for (int node = 0; node < ledger_.nodes(); ++node) {
             if ((named >> node & 1U) == 0 && left_over(*attempt, node) &&

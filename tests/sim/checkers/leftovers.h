@@ -53,10 +53,12 @@ class Leftovers {
     /// don't look at the result, changes by +1 or -1.
     void unlooked(int process, int resource, int by);
     /// The client has released the lock or given it up, so the key must go from the nodes.
-    void let_go(Attempt& attempt);
+    void let_go(Attempt& attempt, bool was_held);
     /// The client has left the lock to its ttl, or to another client.
     void left(Attempt& attempt);
     void died(int process);
+    /// A service begins a close that leaves the held locks to the program.
+    void spares(int process, int service);
     /// A service was closed. `named`: the nodes that its result names, one bit each.
     void closed(int process, int service, std::uint32_t named);
     /// A close has reported success, although some of the nodes may not have confirmed its
@@ -84,6 +86,7 @@ class Leftovers {
     Time allowed_behind_sidecar(const Attempt& attempt, int node, Time orphan_since);
     bool came_too_late(const Attempt& attempt, int node) const;
     static Time repeated_by(const Vote& vote, Time handshake_at, Nanos ttl);
+    bool is_spared(const Attempt& attempt) const;
     bool left_over(const Attempt& attempt, int node);
     void accuse(const Attempt& attempt, int node, const std::string& why);
 
@@ -94,6 +97,8 @@ class Leftovers {
     std::vector<Known> known_;
     std::vector<Attempt*> open_;  ///< Attempts that may have a key somewhere.
     std::map<std::pair<int, int>, std::uint32_t> closed_;
+    /// By process and service: Known::unlooked at its close, which includes the locks by name.
+    std::map<std::pair<int, int>, decltype(Known::unlooked)> sparing_;
 };
 
 }  // namespace quorumlock::sim

@@ -298,6 +298,7 @@ void SimClient::extend() {
     if (attempt_ != nullptr) attempt_->by_hand = true;
     // An automatic renewal may be under way before it.
     watch_ = watch("extend", service_.call_limit(ttl) + service_.call_limit(longest_ttl_));
+    watch_->has_lock = true;
     const bool held = lock_->held();
     const std::int64_t called = process_.clock().at(process_.world().now());
     lock_->extend(ttl).then(guarded([this, held, called](const Result<void>& result) {
@@ -343,7 +344,7 @@ void SimClient::give_up_claim(Attempt::Claim claim) {
     belief_ = nullptr;
     if (attempt_ == nullptr) return;
     if (claim == Attempt::Claim::none && attempt_->claim != Attempt::Claim::left) {
-        judge_.leftovers.let_go(*attempt_);
+        judge_.leftovers.let_go(*attempt_, lock_->held());
     } else {
         judge_.leftovers.left(*attempt_);
     }
@@ -360,6 +361,7 @@ void SimClient::release() {
     give_up_claim(Attempt::Claim::none);
     call("release", resource_);
     watch_ = watch("release", service_.call_limit(longest_ttl_));
+    watch_->has_lock = true;
     auto operation = lock_->release();
     if (lock_->held()) judge_.exclusion.not_let_go(process_, lock_->token());
     operation.then(guarded([this](const Result<void>& result) {

@@ -146,6 +146,7 @@ void SimClient::acquire_by_name() {
 void SimClient::extend_by_name() {
     call("extend by name", resource_);
     watch_ = watch("extend by name", service_.call_limit(ttl_));
+    watch_->has_lock = true;
     named_->extend(name(), ttl_).then(guarded([this](const Result<bool>& extended) {
         finish("extend by name", extended.has_value() ? nullptr : &extended.error());
         if (luck_.chance(1, 4)) return end_by_name();  // Destroying `named_` releases the lock.
@@ -156,6 +157,7 @@ void SimClient::extend_by_name() {
 void SimClient::release_by_name() {
     call("release by name", resource_);
     watch_ = watch("release by name", service_.call_limit(ttl_));
+    watch_->has_lock = true;
     named_->release(name()).then(guarded([this](const Result<bool>& released) {
         finish("release by name", released.has_value() ? nullptr : &released.error());
         end_by_name();
@@ -211,10 +213,17 @@ void SimClient::ask_too_much() {
 
 void SimClient::close_service() {
     call("close", -1);
-    // Everything else ends with the close.
-    judge_.deadlines.cut_all(process_, by_any_clock(service_.longest_lag() + kLook));
+    const bool spares = (service_.number() + process_.index()) % 2 == 0;
+    // Everything else ends with the close, except the calls on a lock that it spares.
+    judge_.deadlines.cut_all(process_, by_any_clock(service_.longest_lag() + kLook), spares);
     watch_ = watch("close", service_.options().drain_timeout);
-    service_.close().then(guarded([this](const Result<void>& result) { on_closed(result); }));
+    if (spares) {
+        judge_.leftovers.spares(process_.index(), service_.number());
+    } else {
+        judge_.exclusion.closing(process_);
+    }
+    Operation<void> closing = spares ? service_.close() : service_.close_now();
+    closing.then(guarded([this](const Result<void>& result) { on_closed(result); }));
 }
 
 /// Starts calls of all kinds whose results are ignored. At the same moment another thread gives up

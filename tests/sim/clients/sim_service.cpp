@@ -108,6 +108,11 @@ Operation<void> SimService::close() {
     return locks_->close();
 }
 
+Operation<void> SimService::close_now() {
+    closing_ = true;
+    return locks_->close_now();
+}
+
 void SimService::exit() {
     instances_.back().recorder->on_ended();
     process_.die();

@@ -40,6 +40,7 @@ class SimService {
     int number() const noexcept { return number_; }
     /// Begins to close the service. No operation may begin after this.
     Operation<void> close();
+    Operation<void> close_now();
     bool closing() const noexcept { return closing_; }
     /// The service is closed, and `result` names what may remain. Destroys the handle. The internal
     /// parts live as long as somebody holds a lock.

@@ -253,7 +253,7 @@ void SeveralClient::hold_place(Lock lock, int places, const Renewal& renewal) {
 
 void SeveralClient::give_up(Holding& holding) {
     if (holding.belief != nullptr) judge_.exclusion.let_go(*holding.belief);
-    if (holding.attempt != nullptr) judge_.leftovers.let_go(*holding.attempt);
+    if (holding.attempt != nullptr) judge_.leftovers.let_go(*holding.attempt, holding.lock.held());
 }
 
 void SeveralClient::drop(std::size_t which) {

@@ -318,7 +318,8 @@ void Simulation::close_all() {
 
 void Simulation::close(SimService& service, std::size_t& open) {
     ++open;
-    service.close().then([this, &service, &open](const Result<void>&) {
+    judge_->exclusion.closing(service.process());
+    service.close_now().then([this, &service, &open](const Result<void>&) {
         service.when_ended([this, &service, &open](const Result<void>& result) {
             --open;
             service.closed(result, judge_->leftovers);
