@@ -31,6 +31,17 @@ def blocking() -> int:
         return first.fence + second.fence + third.fence + count("open")
 
 
+async def lead(term: int) -> None:
+    await asyncio.sleep(term)
+
+
+async def as_leader() -> int:
+    with locks.elect("thread", on_term=lambda term, stop: stop.wait()) as threaded:
+        threaded.wait_elected()
+    async with locks.elect("task", on_term=lead, on_lost=lambda: print("lost")) as election:
+        return election.term if await election.await_elected() else 0
+
+
 async def in_asyncio() -> bool:
     async with contextlib.AsyncExitStack() as stack:
         await stack.enter_async_context(locks)

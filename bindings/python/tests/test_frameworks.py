@@ -11,7 +11,7 @@ import sys
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
-from conftest import Servers
+from conftest import Servers, eventually
 
 APPS = pathlib.Path(__file__).parent / "apps"
 BIN = pathlib.Path(sys.executable).parent
@@ -81,3 +81,31 @@ def test_a_celery_task_receives_a_lock(new_servers, pool, app):
     with contextlib.closing(queue), running(*worker, env=environment):
         sender = [sys.executable, f"{app}.py"]
         subprocess.run(sender, cwd=APPS, env=environment, timeout=120, check=True)
+
+
+@pytest.mark.full
+@pytest.mark.parametrize("loop", ["asyncio", "uvloop"])
+def test_a_fastapi_lifespan_leads_again_after_an_outage_and_hands_over_at_sigterm(new_servers, tmp_path, loop):
+    def lines(count):
+        eventually(lambda: len(log.read_text().splitlines()) >= count, 90)
+        return [line.split() for line in log.read_text().splitlines()]
+
+    def server(name):
+        command = [BIN / "uvicorn", "lifespan:app", "--loop", loop, "--uds", tmp_path / name, "--log-level", "warning"]
+        return running(*command, env={**os.environ, "QUORUMLOCK_NODES": new_servers.uris}, stdout=output)
+
+    with (log := tmp_path / "log").open("a") as output, contextlib.ExitStack() as stack:
+        stack.enter_context(contextlib.suppress(ProcessLookupError))  # The first server exits by itself.
+        first = stack.enter_context(server("first"))
+        lines(1)
+        new_servers.freeze(0, 1)
+        lines(2)
+        new_servers.resume(0, 1)
+        lines(3)
+        stack.enter_context(server("second"))
+        eventually((tmp_path / "second").exists, 90)
+        first.terminate()
+        words, terms = zip(*lines(5), strict=True)
+        assert first.wait(30) in (0, -signal.SIGTERM)
+    assert words == ("leading", "stopped", "leading", "stopped", "leading")
+    assert int(terms[0]) < int(terms[2]) < int(terms[4])

@@ -14,12 +14,12 @@ from conftest import eventually
 import quorumlock
 
 README = pathlib.Path(__file__).parents[1] / "README.md"
-CELERY = "@app.task"  # test_frameworks.py runs that example.
+FRAMEWORK = re.compile(r"@app\.task|FastAPI\(")  # test_frameworks.py runs those examples.
 
 
 def test_examples(servers, capsys):
     examples = re.findall(r"```python\n(.*?)```", README.read_text("utf-8"), re.DOTALL)
-    examples = [each for each in examples if CELERY not in each]
+    examples = [each for each in examples if not FRAMEWORK.search(each)]
     names = {}
     for example in examples:
         exec(example.replace('"redis://localhost"', ""), names)
@@ -74,7 +74,7 @@ SNIPPETS = [
     pytest.param(code, id=f"{page.stem}-{i}")
     for page in PAGES
     for i, code in enumerate(re.findall(r"```python\n(.*?)```", page.read_text("utf-8"), re.DOTALL))
-    if "locks." in code and "def test_" not in code and CELERY not in code
+    if "locks." in code and "def test_" not in code and not FRAMEWORK.search(code)
 ]
 
 

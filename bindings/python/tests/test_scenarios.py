@@ -249,9 +249,12 @@ class Player:
                 raise ArithmeticError
             events.put(term)
 
-        self.elections[rest["as"]] = self.service.elect(
-            name, ttl / 1000, on_elected=on_elected, on_lost=lambda: events.put("lost")
-        )
+        async def on_term(term):
+            on_elected(term)
+            await asyncio.Event().wait()
+
+        leader = {"on_term": on_term} if self.in_asyncio else {"on_elected": on_elected}
+        self.elections[rest["as"]] = self.service.elect(name, ttl / 1000, on_lost=lambda: events.put("lost"), **leader)
         return "ok"
 
     async def count_terms(self, election, within):
@@ -278,9 +281,15 @@ class Player:
             with service.lock(name, ttl) if kind == "mutex" else service.acquire(name, ttl):
                 return body()
 
+        async def on_term(term):
+            step = asyncio.ensure_future(asyncio.to_thread(body))
+            while not step.done():
+                with contextlib.suppress(asyncio.CancelledError):
+                    await asyncio.wait([step])
+
         call = None
         if kind == "term":
-            self.elections[rest["as"]] = service.elect(name, ttl, on_term=body)
+            self.elections[rest["as"]] = service.elect(name, ttl, on_term=on_term if self.in_asyncio else body)
         else:
             call = asyncio.ensure_future(in_task() if self.in_asyncio else asyncio.to_thread(on_thread))
         self.running[rest["as"]] = may_end, call
@@ -296,7 +305,7 @@ class Player:
 
     async def event(self, election, within):
         try:
-            term = self.events[election].get(timeout=within / 1000)
+            term = await asyncio.to_thread(self.events[election].get, timeout=within / 1000)
         except queue.Empty:
             return "none"
         if term == "lost":
@@ -306,10 +315,16 @@ class Player:
         return "elected"
 
     async def leads(self, election, within):
-        return "yes" if self.elections[election].wait_elected(within / 1000) else "no"
+        its = self.elections[election]
+        if not self.in_asyncio:
+            return "yes" if its.wait_elected(within / 1000) else "no"
+        try:
+            return "yes" if await asyncio.wait_for(its.await_elected(), max(within, 1) / 1000) else "no"
+        except TimeoutError:
+            return "no"
 
     async def resign(self, election):
-        self.elections[election].resign()
+        await self.call(self.elections[election], "resign")
         return "ok"
 
     async def leader(self, name):
@@ -334,8 +349,8 @@ def test_scenario(new_servers, scenario, in_asyncio):
         player = Player(new_servers, in_asyncio, scenario.get("options", {}))
         for step in scenario["steps"]:
             await player.play(step)
-        for election in player.elections.values():
-            election.resign()
+        for election in player.elections:
+            await player.resign(election)
         for thread in player.owners.values():
             thread.shutdown()
         with contextlib.suppress(quorumlock.LockError):

@@ -10,6 +10,7 @@ Times are seconds or timedeltas. See LockService and Lock for the rest.
 """
 
 from . import _c
+from ._async_election import AsyncElection
 from ._election import Election
 from ._errors import (
     Closed,
@@ -34,6 +35,7 @@ from ._service import Inspection, LockService, Node, connect
 __version__: str = _c.version().decode()
 __all__ = [
     "Acquire",
+    "AsyncElection",
     "Closed",
     "Contended",
     "DuplicateNode",

@@ -1,5 +1,6 @@
 """Leader election."""
 
+import asyncio
 import multiprocessing
 import os
 import sys
@@ -9,7 +10,7 @@ import traceback
 import warnings
 from functools import partial
 from inspect import iscoroutinefunction
-from typing import Callable
+from typing import TYPE_CHECKING, Callable, NoReturn
 
 from . import _c, _exit, _system, _threads
 from ._connection import Connection
@@ -19,7 +20,7 @@ from ._log import logger, warn
 from ._mistakes import check_runs_when_called, question
 from ._results import check_result
 
-_ASYNC_ADVICE = "in asyncio, lead inside `async with locks.acquire(name, wait=None)`"
+_ASYNC_ADVICE = "in asyncio, pass an `async def` function as on_term, and write `async with locks.elect(...)`"
 
 
 class Election(_c.Unique):
@@ -39,7 +40,7 @@ class Election(_c.Unique):
             if function is not None:
                 check_runs_when_called(function)
             if iscoroutinefunction(function):
-                raise TypeError(f"the functions of an election are not awaited: {_ASYNC_ADVICE}")
+                raise TypeError(f"this election runs on a thread, which awaits nothing: {_ASYNC_ADVICE}")
         self.name = name
         self._connection, self._on_elected, self._on_lost = connection, on_elected, on_lost
         self._on_term, self._stop = on_term, threading.Event()
@@ -133,6 +134,18 @@ class Election(_c.Unique):
                 RuntimeWarning,
                 stacklevel=2,
             )
+
+    if not TYPE_CHECKING:  # A type checker reports this mistake by itself.
+
+        async def __aenter__(self) -> NoReturn:
+            await asyncio.to_thread(self.resign)
+            raise TypeError(
+                "`async with` needs an on_term that is an `async def` function, or a functools.partial of one. "
+                "An election with other functions runs on a thread: use `with`"
+            )
+
+        async def __aexit__(self, *error: object) -> None:
+            """Python looks for this before it calls __aenter__()."""
 
     def _is_parents(self) -> bool:
         return self._repeated or bool(_c.inherited(self._connection.service))
