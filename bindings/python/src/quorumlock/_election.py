@@ -228,6 +228,8 @@ class Election(_c.Unique):
     def _lead(self, term: int, stop: threading.Event) -> None:
         returned = threading.Event()
         if not _threads.start("quorumlock-term", partial(self._watch, _c.await_election(self._election), stop, returned)):
+            if _threads.are_ending():  # So is this one, which is no failure.
+                return
             raise RuntimeError("cannot start the thread that watches the term")
         try:
             if self._on_elected is not None:

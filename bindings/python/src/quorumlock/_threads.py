@@ -25,6 +25,8 @@ _SLICE_MS = 100  # Without epoll, a waiting thread looks this often whether it m
 _all: set[Daemon] = set()
 _refusing = False
 _IN_MAIN: bool = _thread._is_main_interpreter()  # type: ignore[attr-defined]
+#: An isolated subinterpreter, such as that of an InterpreterPoolExecutor, refuses daemon threads.
+_ALLOWS_DAEMONS: bool = _thread.daemon_threads_allowed()
 _HOST = sys.modules.get("mod_wsgi")
 #: Nothing deletes our threads before we have ended them. Otherwise a thread must not wake by itself.
 END_IS_ANNOUNCED = _IN_MAIN or hasattr(_HOST, "subscribe_shutdown")
@@ -116,12 +118,16 @@ def start(name: str | None, function: Callable[[Daemon], None]) -> bool:
         if name is None:
             daemon._handle = _thread.start_joinable_thread(lambda: daemon._run(function))
         else:
-            daemon._handle = threading.Thread(None, daemon._run, name, (function,), daemon=True)
+            daemon._handle = threading.Thread(None, daemon._run, name, (function,), daemon=_ALLOWS_DAEMONS)
             daemon._handle.start()
     except RuntimeError:
         _all.discard(daemon)
         return False
     return True
+
+
+def are_ending() -> bool:
+    return _refusing
 
 
 def park_deleted() -> None:
@@ -161,3 +167,10 @@ def flush_files() -> None:
 # may still run after this event, so the services stay open.
 if _HOST is not None and END_IS_ANNOUNCED and not _IN_MAIN:
     _HOST.subscribe_shutdown(lambda *_, **__: end_all())
+
+# Python joins ordinary threads before it runs the exit functions, so ours must end earlier.
+if not _ALLOWS_DAEMONS:
+    try:
+        threading._register_atexit(end_all)  # type: ignore[attr-defined]
+    except RuntimeError:  # That time has passed.
+        _refusing = True
