@@ -30,6 +30,10 @@ function failure() {
       'Windows on x64, and macOS on arm64. `node -p process.arch` shows which processor your Node.js is for')
   }
   const cause = causes.findLast(({ code }) => code !== 'MODULE_NOT_FOUND')
+  if (cause?.code === 'ERR_DLOPEN_DISABLED') {
+    return Object.assign(new Error('quorumlock: this process may not load native addons. With --permission, also pass ' +
+      '--allow-addons, and don\'t pass --no-addons'), { code: cause.code })
+  }
   const problem = cause === undefined
     ? `${platforms.map((platform) => `@quorumlock/${platform}`).join(' or ')} is not installed`
     : `the addon does not load on ${system} (${cause.message.split('\n')[0]})`

@@ -1032,6 +1032,15 @@ test('an addon for another processor gets one error that says what to do', async
   assert.throws(() => createRequire(import.meta.url)('./foreign'), /does not load on linux-\w+\. Install the package for/)
 })
 
+test('a process that may not load addons is told which flag it needs', async () => {
+  const permission = ['--permission', '--allow-fs-read=*']
+  for (const flags of [permission, ['--no-addons']]) {
+    await assert.rejects(run('', ...flags), ({ stderr }) => /Error: .*--allow-addons.*--no-addons/.test(stderr) && !/Error: .*nstall/.test(stderr))
+  }
+  const { stdout } = await run("await connect().using('permitted', () => console.log('held'))", ...permission, '--allow-addons')
+  assert.equal(stdout, 'held\n')
+})
+
 test('more results than fit one delivery all arrive', async () => {
   const inspections = Array.from({ length: 300 }, (_, i) => locks.inspect(`many${i}`))
   Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 200) // They pile up meanwhile.

@@ -94,8 +94,8 @@ def options_for(target):
     return [f"--{name}={value}" for name, value in zip(("os", "cpu", "libc"), target.node_platform.split("-"), strict=False)]
 
 
-def error_of(program, project):
-    ended = subprocess.run(["node", "-e", program], cwd=project, capture_output=True, text=True, check=False)
+def error_of(program, project, *flags):
+    ended = subprocess.run(["node", *flags, "-e", program], cwd=project, capture_output=True, text=True, check=False)
     assert ended.returncode == 1
     return ended.stderr
 
@@ -111,6 +111,7 @@ def test_a_lock_file_from_macos_serves_every_system(npm, tmp_path):
     assert npm(tmp_path, "ci", *options_for(WINDOWS)) == {"win32-x64"}
     npm(tmp_path, "ci")
     assert run("node", "-e", LOCK, cwd=tmp_path) == "true\n"
+    assert re.search(r"Error: .*--allow-addons", error_of(LOCK, tmp_path, "--permission", "--allow-fs-read=*"))
 
 
 def test_a_lock_file_without_the_c_library_works(npm, tmp_path):
