@@ -363,6 +363,51 @@ test('a wrapped job gets its lock with passLock, and warns without it', async ()
   }
 })
 
+test('once() warns only of a job whose parameters are all optional', async () => {
+  const quiet = ['() => {}', 'async () => {}', 'function report( ) {}', 'async function () {}', '({ run() {} }).run', '(() => {}).bind(null)']
+  const program = (jobs) => `for (const job of [${jobs}]) await connect('memory:').once('a', 60_000, job)`
+  assert.equal((await run(program(quiet))).stderr, '')
+  assert.match((await run(program(['(day = Date.now()) => {}']))).stderr, /passLock/)
+})
+
+test('once() returns the result of a job that ran here', async () => {
+  const report = { rows: 3 }
+  assert.equal((await locks.once('result', 60_000, async () => report)).result, report)
+  const skipped = await locks.once('result', 60_000, () => report)
+  assert(!skipped.ran && !('result' in skipped))
+})
+
+test('every time may be a Temporal.Duration', { skip: !globalThis.Temporal }, async () => {
+  const of = globalThis.Temporal.Duration.from
+  const service = connect('memory:', { maxTtl: of('PT1H'), nodeTimeout: of('PT5S'), outageGrace: of('PT0S') })
+  const minutesLeft = async (name) => Math.round((await service.inspect(name)).remaining / 60_000)
+  const lock = await service.acquire('a', { ttl: of('PT2M'), wait: of('PT1S'), renew: { every: of('PT1M'), maxHold: of('P1D') } })
+  assert.equal(await minutesLeft('a'), 2)
+  await assert.rejects(service.acquire('a', { wait: of({ microseconds: 20_500 }) }), code('contended'))
+  assert.equal(await service.tryAcquire('a', { wait: of('PT0S') }), null)
+  await lock.extend(of('PT3M'))
+  assert.equal(await minutesLeft('a'), 3)
+  await service.extend('a', lock.token, of('PT4M'))
+  assert.equal(await minutesLeft('a'), 4)
+  const adopted = await service.adopt(lock.handOver(), { ttl: of('PT5M') })
+  assert.equal(await minutesLeft('a'), 5)
+  await adopted.releaseAfter(of('PT6M'))
+  assert.equal(await minutesLeft('a'), 6)
+  const { countsFor } = await service.once('job', of('P1W5D'), () => {})
+  assert.equal(Math.round(countsFor / 86_400_000), 10) // Five sixths of the period.
+  const election = service.elect('e', { ttl: of('PT7M') })
+  await once(election, 'elected')
+  assert.equal(await minutesLeft('e'), 7)
+  await election.resign()
+
+  await assert.rejects(service.once('job', of('P1M'), () => {}), { name: 'RangeError', message: /period.*months/ })
+  await assert.rejects(service.acquire('b', { ttl: of('-PT1S') }), { name: 'RangeError', message: /ttl/ })
+  await assert.rejects(service.tryAcquire('b', { wait: of('PT1S') }), /never waits/)
+  await assert.rejects(service.acquire('b', of('PT1S')), /such as { ttl: 30_000 }, not an instance of Duration/)
+  await assert.rejects(service.acquire('b', { renew: of('PT1S') }), /renew must be/)
+  await service.shutdown({ timeout: of('PT20S') })
+})
+
 // ---- cancelling ----
 
 test('a signal cancels a waiting acquire with its reason', async () => {
@@ -1065,6 +1110,32 @@ test('the types accept an election and the service as an EventEmitter', async ()
     election.removeListener('won', listener)`)
   await promisify(execFile)(process.execPath, ['node_modules/typescript/bin/tsc', '--strict', '--noEmit', '--target', 'es2022',
     '--lib', 'es2022', '--types', 'node', '--module', 'node16', 'emitters.mts']).catch((e) => assert.fail(e.stdout))
+})
+
+test('the types accept a Temporal.Duration, and undefined under exactOptionalPropertyTypes', async () => {
+  writeFileSync('exact.mts', `
+    import { connect, type AcquireOptions, type ConnectOptions, type OnceOptions } from 'quorumlock'
+    type Unset<Options> = Record<keyof Options, undefined>
+    declare const unset: [Unset<ConnectOptions>, Unset<AcquireOptions>, Omit<Unset<OnceOptions>, 'runKey'>]
+    const time = Temporal.Duration.from({ seconds: 5 })
+    const locks = connect(undefined, unset[0])
+    connect('memory:', { maxTtl: time })
+    await locks.acquire('a', unset[1])
+    await locks.tryAcquire('a', { renew: { every: undefined, maxHold: undefined } })
+    const lock = await locks.acquire('a', { ttl: time, wait: time, renew: { every: time, maxHold: time } })
+    await Promise.all([lock.extend(time), lock.releaseAfter(time), locks.extend('a', 'token', time), locks.shutdown({ timeout: time })])
+    const { result } = await locks.once('a', time, async () => 3, unset[2])
+    result satisfies number | undefined
+    locks.elect('a', { ttl: undefined, rejoin: undefined })
+    locks.elect('a', { ttl: time })
+    locks.observeLeader('a', { signal: undefined })
+    await Promise.all([locks.inspect('a', { slots: undefined }), locks.shutdown({ timeout: undefined })])
+    // @ts-expect-error once() refuses it too.
+    await locks.once('a', time, () => {}, { runKey: undefined })
+    // @ts-expect-error It is not a duration.
+    await lock.extend(Temporal.Now.instant())`)
+  await promisify(execFile)(process.execPath, ['node_modules/typescript/bin/tsc', '--strict', '--exactOptionalPropertyTypes', '--noEmit',
+    '--target', 'esnext', '--module', 'nodenext', 'exact.mts']).catch((e) => assert.fail(e.stdout))
 })
 
 /** Runs an example whose work throws, in a process that survives that. */

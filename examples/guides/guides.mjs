@@ -60,7 +60,7 @@ const pages = {
     // --8<-- [start:run-once]
     const run = await locks.once('nightly:stock', 24 * 3600_000, async () => {
       console.log('writing the report')
-    }, { passLock: false })
+    })
     if (!run.ran) console.log('already done by', run.by)
     // --8<-- [end:run-once]
   },
