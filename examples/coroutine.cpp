@@ -14,8 +14,7 @@ namespace {
 /// Task is for programs that have no coroutine type. An Operation can be awaited in any coroutine.
 Task<bool> update(quorumlock::LockService& locks, std::stop_token stop) {
     auto lock = co_await locks.acquire("accounts:7", {.ttl = 30s, .wait = 5s}, stop);
-    // From here on this may run on the service's callback thread (or in your libuv loop): don't
-    // block, and use co_await instead of get(), which returns would_deadlock there.
+    // Under sync_wait(), this continues on the waiting thread, so it may block.
     if (!lock) {
         std::printf("not acquired: %s\n", lock.error().message().c_str());
         co_return false;

@@ -189,6 +189,7 @@ class QUORUMLOCK_WARN_IF_UNUSED Operation {
     /// Suspends the coroutine until the operation is done. If it is done already, the coroutine
     /// continues on this thread, perhaps while a callback runs. Otherwise it resumes where then()
     /// would call back. If your code needs its framework's thread, switch back to that executor.
+    /// A Task under sync_wait() always continues on the thread that waits for it.
     auto operator co_await() noexcept { return Awaiter{std::exchange(state_, nullptr)}; }
 
   private:

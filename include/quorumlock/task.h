@@ -12,15 +12,13 @@
 
 #include <quorumlock/detail/standard.h>
 
-#include <chrono>
 #include <coroutine>
 #include <exception>
-#include <functional>
-#include <future>
 #include <optional>
 #include <type_traits>
 #include <utility>
 
+#include <quorumlock/operation.h>
 #include <quorumlock/result.h>
 
 namespace quorumlock {
@@ -30,6 +28,37 @@ class Task;
 
 namespace detail {
 
+class TaskWaiter;  // the thread in sync_wait(); lib/service/handles/task.cpp
+
+/// Sets `waiter`, and runs the task on this thread until it calls end_task().
+void run_task(std::coroutine_handle<> task, TaskWaiter*& waiter);
+/// The waiter blocks until the operation is done, if there is one, and resumes the task. Any
+/// thread.
+void resume_task(TaskWaiter& waiter, std::coroutine_handle<> task,
+                 OperationState* operation) noexcept;
+/// Any thread. The waiter may destroy the task before this returns.
+void end_task(TaskWaiter& waiter) noexcept;
+
+/// How a Task awaits an Operation. Without a waiter, it does so like any other coroutine.
+template <class T>
+struct OperationInTask {
+    decltype(std::declval<Operation<T>&>().operator co_await()) usual;
+    TaskWaiter* waiter;
+
+    /// With a waiter it always suspends. That returns a task from another thread, and unwinds the
+    /// stack, which grows with each nested Task in builds without tail calls.
+    bool await_ready() const noexcept { return waiter == nullptr && usual.await_ready(); }
+    void await_suspend(std::coroutine_handle<> task) {
+        if (waiter == nullptr) return usual.await_suspend(task);
+        resume_task(*waiter, task, usual.state);
+    }
+    Result<T> await_resume() {
+        if (waiter == nullptr || usual.await_ready()) return usual.await_resume();
+        drop(std::exchange(usual.state, nullptr));
+        return would_deadlock_error();
+    }
+};
+
 /// The common part of the promises of Task<T> and Task<void>.
 class TaskPromiseBase {
   public:
@@ -37,7 +66,9 @@ class TaskPromiseBase {
         bool await_ready() noexcept { return false; }
         template <class Promise>
         std::coroutine_handle<> await_suspend(std::coroutine_handle<Promise> ended) noexcept {
-            return ended.promise().waiting_;
+            if (ended.promise().waiting_) return ended.promise().waiting_;
+            end_task(*ended.promise().waiter_);
+            return std::noop_coroutine();
         }
         void await_resume() noexcept {}
     };
@@ -45,10 +76,31 @@ class TaskPromiseBase {
     Final final_suspend() noexcept { return {}; }
     void unhandled_exception() noexcept { exception_ = std::current_exception(); }
 
+    // The waiter passes only from a Task to the Task that it awaits. Other coroutines on the same
+    // thread, such as those of execute(), must continue while that thread blocks or has left.
+    template <class T>
+    Task<T>&& await_transform(Task<T>&& task) noexcept {
+        if (task.handle_) task.handle_.promise().waiter_ = waiter_;
+        return std::move(task);
+    }
+    template <class T>
+    OperationInTask<T> await_transform(Operation<T>& operation) noexcept {
+        return {operation.operator co_await(), waiter_};
+    }
+    template <class T>
+    OperationInTask<T> await_transform(Operation<T>&& operation) noexcept {
+        return await_transform(operation);
+    }
+    template <class Other>
+    Other&& await_transform(Other&& other) noexcept {
+        return std::forward<Other>(other);
+    }
+
   protected:
     template <class T>
     friend class quorumlock::Task;
-    std::coroutine_handle<> waiting_;
+    std::coroutine_handle<> waiting_;  ///< Null for the argument of sync_wait().
+    TaskWaiter* waiter_ = nullptr;     ///< Null unless it runs under sync_wait().
     std::exception_ptr exception_;
 };
 
@@ -73,9 +125,12 @@ class TaskPromise<void> final : public TaskPromiseBase {
 }  // namespace detail
 
 /// A coroutine that starts when it is awaited, and returns a T or throws. T is an object type or
-/// void. Await it once. It starts on the thread that awaits it. After `co_await` of an Operation it
+/// void. Await it once. It starts on the thread that awaits it. Destroying it ends it, wherever it
+/// waits.
+///
+/// Under sync_wait(), it continues on the waiting thread after each `co_await` of an Operation, and
+/// so do the Tasks that it awaits. If another kind of coroutine or execute() awaits it, it
 /// continues on the service's callback thread, or on the same thread if the result was ready.
-/// Destroying it ends it, wherever it waits.
 template <class T>
 class [[nodiscard]] Task {
   public:
@@ -99,6 +154,16 @@ class [[nodiscard]] Task {
     }
 
   private:
+    friend class detail::TaskPromiseBase;
+    template <class U>
+    friend U sync_wait(Task<U> task);
+
+    T run_here() {
+        Awaiter awaiter = std::move(*this).operator co_await();
+        detail::run_task(handle_, handle_.promise().waiter_);
+        return awaiter.await_resume();
+    }
+
     struct Awaiter {
         std::coroutine_handle<promise_type> handle;
         bool await_ready() noexcept { return false; }
@@ -155,44 +220,18 @@ class Unawaited {
     std::coroutine_handle<> handle_;
 };
 
-/// Calls start(). If that awaits a service in virtual time, lets this time pass until done().
-/// Otherwise calls wait().
-void start_and_drive(const std::function<void()>& start, const std::function<bool()>& done,
-                     const std::function<void()>& wait);
-
-template <class T>
-Unawaited run_task(Task<T>& task, std::promise<T> done) {
-#ifdef __cpp_exceptions
-    try {
-#endif
-        if constexpr (std::is_void_v<T>) {
-            co_await std::move(task);
-            done.set_value();
-        } else {
-            done.set_value(co_await std::move(task));
-        }
-#ifdef __cpp_exceptions
-    } catch (...) {
-        done.set_exception(std::current_exception());
-    }
-#endif
-}
-
 }  // namespace detail
 
-/// Runs a task from a function that is not a coroutine, such as main(). Blocks until the task has
-/// ended, and returns what it returned or throws what it threw. Don't call it on the service's
-/// callback thread or in your libuv loop: the task could never continue. In a test's virtual time,
-/// it lets that time pass.
+/// Runs a task on this thread, from a function that is not a coroutine, such as main(). Returns
+/// what the task returned, or throws what it threw. The task may block, and the tasks of several
+/// threads run in parallel. If it awaits something other than an Operation or a Task, that decides
+/// on which thread it continues until its next Operation.
+///
+/// It waits for each Operation as get() does. So in a test's virtual time, it lets that time pass.
+/// On the service's callback thread or in your libuv loop, `co_await` returns `would_deadlock`.
 template <class T>
 T sync_wait(Task<T> task) {
-    std::promise<T> done;
-    std::future<T> result = done.get_future();
-    detail::start_and_drive(
-        [&] { detail::run_task(task, std::move(done)); },
-        [&] { return result.wait_for(std::chrono::seconds(0)) == std::future_status::ready; },
-        [&] { result.wait(); });
-    return result.get();
+    return task.run_here();
 }
 
 }  // namespace quorumlock

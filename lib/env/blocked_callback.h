@@ -16,7 +16,7 @@ class BlockedCallback {
     static constexpr int kLooks = std::chrono::seconds(10) / kLookEvery;
     static constexpr std::string_view kWarning =
         "a callback, coroutine or observer has blocked the service's callback thread for 10 s, so "
-        "other callbacks cannot run. On this thread, sync_wait() and as_future().get() wait "
+        "other callbacks cannot run. On this thread, as_future().get() waits "
         "forever: use co_await or then() instead, and move slow work to a thread of your own";
 
     /// Only the thread that runs callbacks calls this, before each one. `has_more`: that thread

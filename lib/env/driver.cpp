@@ -8,26 +8,22 @@ namespace {
 
 thread_local Driver* offered_driver = nullptr;
 
-struct DriverSlot {
-    DriverSlot() = default;
-    DriverSlot(const DriverSlot&) = delete;
-    DriverSlot& operator=(const DriverSlot&) = delete;
-    ~DriverSlot() { offered_driver = outer; }
-
-    Driver driver;
-    Driver* const outer = std::exchange(offered_driver, &driver);
-};
-
 }  // namespace
 
 void offer_driver(Driver driver) {
     if (offered_driver != nullptr) *offered_driver = std::move(driver);
 }
 
-void start_and_drive(const std::function<void()>& start, const std::function<bool()>& done) {
-    DriverSlot slot;
-    start();
-    while (slot.driver && !done()) std::exchange(slot.driver, nullptr)(done);
+DriverSlot::DriverSlot() noexcept : outer_(std::exchange(offered_driver, &driver_)) {}
+
+DriverSlot::~DriverSlot() { offered_driver = outer_; }
+
+void DriverSlot::drive(const std::function<bool()>& done) {
+    while (driver_ && !done()) {
+        Driver driver = std::exchange(driver_, nullptr);
+        driver(done);
+        if (!driver_ && done()) driver_ = std::move(driver);  // The next wait may need it too.
+    }
 }
 
 }  // namespace quorumlock::env

@@ -9,9 +9,23 @@ namespace quorumlock::env {
 /// Runs a loop until done() returns true, or until nothing is left to do.
 using Driver = std::function<void(const std::function<bool()>& done)>;
 
-/// Does nothing unless this thread is in start_and_drive().
+/// Does nothing unless this thread has a DriverSlot.
 void offer_driver(Driver driver);
-/// Calls start(), and then the drivers that are offered, until done().
-void start_and_drive(const std::function<void()>& start, const std::function<bool()>& done);
+
+/// Keeps the last driver that is offered on this thread.
+class DriverSlot {
+  public:
+    DriverSlot() noexcept;
+    DriverSlot(const DriverSlot&) = delete;
+    DriverSlot& operator=(const DriverSlot&) = delete;
+    ~DriverSlot();
+
+    /// Calls the drivers that are offered, until done() or until none has anything left to do.
+    void drive(const std::function<bool()>& done);
+
+  private:
+    Driver driver_;
+    Driver* const outer_;
+};
 
 }  // namespace quorumlock::env

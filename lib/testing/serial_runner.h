@@ -34,6 +34,7 @@ class SerialRunner final : public env::Runner {
     }
     bool wait(env::Signal& signal) override {
         if (!signal.is_set() && !on_callback_thread()) {
+            offer_time();  // A task may next await something else that needs time, such as a loss.
             env_.run();
             while (!signal.is_set() && env_.advance_to_next()) {
             }
@@ -41,12 +42,7 @@ class SerialRunner final : public env::Runner {
         return signal.is_set();
     }
     void expect_callback() override {
-        if (on_callback_thread()) return;
-        env::offer_driver([time = kept_](const std::function<bool()>& done) {
-            time->run();
-            while (!done() && time->advance_to_next()) {
-            }
-        });
+        if (!on_callback_thread()) offer_time();
     }
     void call_back(env::Task& task) override {
         callbacks_.push(task);
@@ -70,6 +66,13 @@ class SerialRunner final : public env::Runner {
     }
 
   private:
+    void offer_time() {
+        env::offer_driver([time = kept_](const std::function<bool()>& done) {
+            time->run();
+            while (!done() && time->advance_to_next()) {
+            }
+        });
+    }
     void drain_inbox() {
         inside_ = true;
         while (env::Task* task = inbox_.pop()) task->run();

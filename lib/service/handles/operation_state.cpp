@@ -284,8 +284,8 @@ void map(OperationState& state, Continuation f) { state.map(std::move(f)); }
 
 Error would_deadlock_error() {
     return {Errc::would_deadlock,
-            "get() on the thread that runs the service's callbacks would wait for itself; use "
-            "then() or co_await there"};
+            "get() or sync_wait() on the thread that runs the service's callbacks would wait for "
+            "itself; use then() or co_await there"};
 }
 
 Error no_result_error() {

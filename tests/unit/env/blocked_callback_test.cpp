@@ -61,7 +61,7 @@ class BlockedRunner : public ::testing::Test {
         printed_.set_value(text);
     }
     void expect_warning() {
-        EXPECT_THAT(printed_.get_future().get(), ::testing::HasSubstr("sync_wait()"));
+        EXPECT_THAT(printed_.get_future().get(), ::testing::HasSubstr("as_future().get()"));
     }
 
     const std::unique_ptr<LoopRunner> runner = LoopRunner::create(nullptr).value();

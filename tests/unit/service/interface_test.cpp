@@ -143,7 +143,7 @@ Task<> fail(LockService& locks) {
     throw std::runtime_error("as it should");
 }
 
-TEST(SyncWait, runs_a_task_and_returns_or_throws_what_it_does) {
+TEST(Tasks, sync_wait_runs_a_task_and_returns_or_throws_what_it_does) {
     auto locks = LockService::open("memory:");
     EXPECT_GT(sync_wait(fence_of(*locks, "r")), 0U);
     EXPECT_THROW(sync_wait(fail(*locks)), std::runtime_error);
