@@ -2,6 +2,7 @@
 
 #include <algorithm>
 #include <chrono>
+#include <mutex>
 #include <optional>
 #include <utility>
 
@@ -37,6 +38,7 @@ struct ScriptedNode::Asked {
     nodes::AnswerEvents* to;  ///< Null: given up.
     std::uint32_t tag;
     std::string resource;
+    Connection* from = nullptr;
     Answer answer{};
     std::string text{};  ///< Of the answer.
 
@@ -46,136 +48,306 @@ struct ScriptedNode::Asked {
     nodes::Mark mark_;
 };
 
-struct ScriptedNode::Private {
-    std::deque<Asked> hanging, answers, answers_now;
-    /// The public maps say what a resource has, because a test may change them. This adds readers.
-    std::map<std::string, nodes::MemoryResource> resources;
+/// One service's use of a node.
+class ScriptedNode::Connection final : public nodes::Node {
+  public:
+    explicit Connection(ScriptedNode& node) : node_(node) {}
+    /// For a service that owns it. The test's node lives on when the service has ended.
+    Connection(std::shared_ptr<ScriptedNode> node, std::shared_ptr<nodes::Loop> loop)
+        : kept_(std::move(node)), node_(*kept_) {
+        live_on(std::move(loop));
+    }
+    ~Connection() override;
+
+    void live_on(std::shared_ptr<nodes::Loop> loop);
+    bool has_loop() const noexcept { return loop_ != nullptr; }
+    Instant now() const noexcept { return loop_->now(); }
+    /// Calls f(events, index) if the service has opened the node.
+    template <class F>
+    void report(const F& f) const {
+        if (events_ != nullptr) f(*events_, index_);
+    }
+    void answer_later(Asked asked);
+
+    void open(int index, nodes::NodeEvents& events) override;
+    bool ready() const noexcept override { return node_.is_ready && !closed_; }
+    bool settled() const noexcept override { return node_.settled(); }
+    nodes::Abilities abilities() const noexcept override { return node_.abilities(); }
+    void prepare_wake() override;
+    bool can_wake() const noexcept override { return node_.notifies && ready(); }
+    nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override;
+    void give_up(nodes::Ticket ticket, bool unresponsive) override;
+    void undo(std::string_view resource, const Token& token, Nanos ttl) override;
+    std::size_t pending_undos() const noexcept override;
+    void close() override;
+    nodes::NodeStatus status() const override;
+    const std::string& label() const noexcept override { return node_.label(); }
+
+  private:
+    void deliver();
+
+    const std::shared_ptr<ScriptedNode> kept_;
+    ScriptedNode& node_;
+    std::shared_ptr<nodes::Loop> loop_;
+    int index_ = 0;
+    nodes::NodeEvents* events_ = nullptr;
+    bool closed_ = false;
+    std::deque<Asked> answers_, answers_now_;
+    std::size_t hung_undos_ = 0;  ///< Its share of Private::hung_undos.
 };
 
-ScriptedNode::ScriptedNode(std::string label)
-    : label_(std::move(label)), private_(std::make_unique<Private>()) {}
+struct ScriptedNode::Private {
+    explicit Private(ScriptedNode& node) : direct(node) {}
 
-ScriptedNode::~ScriptedNode() = default;
-
-void ScriptedNode::live_on(std::shared_ptr<nodes::Loop> loop) { loop_ = std::move(loop); }
-
-void ScriptedNode::change(bool ready_now, bool settled_now) {
-    is_ready = ready_now;
-    is_settled = settled_now;
-    events_->on_node_changed(index_);
-}
-
-void ScriptedNode::wake() {
-    mode = Mode::normal;
-    next.clear();
-    for (Asked& one : std::exchange(private_->hanging, {})) {
-        if (one.to == nullptr) continue;
-        apply(one);
-        answer_later(std::move(one));
+    /// Calls f(events, index) for each service, without the mutex, because a service may ask.
+    template <class F>
+    void report(const F& f) {
+        std::unique_lock lock(mutex);
+        const std::vector<Connection*> all = connections;
+        lock.unlock();
+        for (const Connection* connection : all) connection->report(f);
     }
+    nodes::NodeStatus status_of(const ScriptedNode& node, bool closed) const {
+        nodes::NodeStatus status;
+        status.label = node.label();
+        status.kind = "scripted";
+        status.ready = node.is_ready && !closed;
+        if (!status.ready) status.cause = closed ? closed_cause : node.cause;
+        return status;
+    }
+
+    /// Services in real time have a thread each. This guards what their connections change.
+    std::mutex mutex;
+    std::vector<Connection*> connections;
+    std::shared_ptr<nodes::Loop> last_loop;  ///< The clock when no connection is left.
+    std::deque<Asked> hanging;
+    nodes::Ticket last_ticket = 0;
+    std::size_t hung_undos = 0;  ///< Like `unconfirmed_undos`, but without the test's changes.
+    /// The public maps say what a resource has, because a test may change them. This adds readers.
+    std::map<std::string, nodes::MemoryResource> resources;
+    const Cause closed_cause{CauseClass::closed, "the service is closed"};
+    Connection direct;  ///< Serves the methods of the node itself.
+};
+
+namespace {
+
+bool has_key_at(const ScriptedNode& node, const std::string& resource, Instant now) {
+    const auto key = node.keys.find(resource);
+    return key != node.keys.end() && key->second.until > now;
 }
 
-void ScriptedNode::notify(const std::string& resource) { events_->on_wake(index_, resource); }
+}  // namespace
 
-bool ScriptedNode::holds(const std::string& resource) const {
-    const auto key = keys.find(resource);
-    return key != keys.end() && key->second.until > loop_->now();
+// ---- one service's connection ----
+
+ScriptedNode::Connection::~Connection() {
+    if (kept_ == nullptr) return;  // It is a part of the node.
+    Private& shared = *node_.private_;
+    const std::lock_guard lock(shared.mutex);
+    std::erase(shared.connections, this);
+    std::erase_if(shared.hanging, [this](const Asked& one) { return one.from == this; });
+    shared.last_loop = loop_;
 }
 
-std::size_t ScriptedNode::count(const std::string& step) const {
-    return static_cast<std::size_t>(std::count(log.begin(), log.end(), step));
+void ScriptedNode::Connection::live_on(std::shared_ptr<nodes::Loop> loop) {
+    Private& shared = *node_.private_;
+    const std::lock_guard lock(shared.mutex);
+    if (loop_ == nullptr) shared.connections.push_back(this);
+    loop_ = std::move(loop);
 }
 
-void ScriptedNode::open(int index, nodes::NodeEvents& events) {
+void ScriptedNode::Connection::open(int index, nodes::NodeEvents& events) {
     QL_CHECK(loop_ != nullptr);
+    const std::lock_guard lock(node_.private_->mutex);
     index_ = index;
     events_ = &events;
-    closed_ = false;
+    closed_ = node_.closed_ = false;
 }
 
-ScriptedNode::Mode ScriptedNode::take_mode() {
-    if (next.empty()) return mode;
-    const Mode taken = next.front();
-    next.pop_front();
-    return taken;
+void ScriptedNode::Connection::prepare_wake() {
+    const std::lock_guard lock(node_.private_->mutex);
+    node_.prepare_wake();
 }
 
-nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) {
-    log.emplace_back(node_step_name(ask.step));
-    if (ask.step == Step::acquire) tokens.emplace_back(ask.token->view());
-    Asked asked(ask, ++last_ticket_, &to, tag);
-    const Mode now = closed_ ? Mode::fail : take_mode();
-    if (now == Mode::lose) keys.clear();
-    if (now == Mode::normal || now == Mode::lose || now == Mode::apply_and_hang) apply(asked);
-    if (now == Mode::refuse) refuse(asked);
-    if (now == Mode::fail || now == Mode::unknown) {
-        asked.answer = {.vote = now == Mode::fail ? NodeVote::failed : NodeVote::unknown,
-                        .cause = closed_ ? &closed_cause_ : &cause};
+nodes::Ticket ScriptedNode::Connection::ask(const nodes::Ask& ask, nodes::AnswerEvents& to,
+                                            std::uint32_t tag) {
+    Private& shared = *node_.private_;
+    const std::lock_guard lock(shared.mutex);
+    node_.log.emplace_back(node_step_name(ask.step));
+    if (ask.step == Step::acquire) node_.tokens.emplace_back(ask.token->view());
+    Asked asked(ask, ++shared.last_ticket, &to, tag);
+    asked.from = this;
+    const Mode its = closed_ ? Mode::fail : node_.take_mode();
+    if (its == Mode::lose) node_.keys.clear();
+    if (its == Mode::normal || its == Mode::lose || its == Mode::apply_and_hang)
+        node_.apply(asked, now());
+    if (its == Mode::refuse) node_.refuse(asked);
+    if (its == Mode::fail || its == Mode::unknown) {
+        asked.answer = {.vote = its == Mode::fail ? NodeVote::failed : NodeVote::unknown,
+                        .cause = closed_ ? &shared.closed_cause : &node_.cause};
     }
-    if (now == Mode::hang || now == Mode::apply_and_hang) {
-        private_->hanging.push_back(std::move(asked));
+    if (its == Mode::hang || its == Mode::apply_and_hang) {
+        shared.hanging.push_back(std::move(asked));
     } else {
         answer_later(std::move(asked));
     }
-    return last_ticket_;
+    return shared.last_ticket;
 }
 
-void ScriptedNode::give_up(nodes::Ticket ticket, bool unresponsive) {
-    ++given_up;
-    if (unresponsive) ++given_up_unresponsive;
-    for (auto* queue : {&private_->hanging, &private_->answers, &private_->answers_now}) {
+void ScriptedNode::Connection::give_up(nodes::Ticket ticket, bool unresponsive) {
+    const std::lock_guard lock(node_.private_->mutex);
+    ++node_.given_up;
+    if (unresponsive) ++node_.given_up_unresponsive;
+    for (auto* queue : {&node_.private_->hanging, &answers_, &answers_now_}) {
         for (Asked& one : *queue) {
             if (one.ticket == ticket) one.to = nullptr;
         }
     }
 }
 
-void ScriptedNode::undo(std::string_view resource, const Token& token, Nanos) {
-    log.emplace_back("undo");
-    if (undo_hangs) {
-        ++unconfirmed_undos;
+void ScriptedNode::Connection::undo(std::string_view resource, const Token& token, Nanos) {
+    Private& shared = *node_.private_;
+    const std::lock_guard lock(shared.mutex);
+    node_.log.emplace_back("undo");
+    if (node_.undo_hangs) {
+        if (node_.unconfirmed_undos++ == 0) {  // The test may have confirmed the earlier ones.
+            shared.hung_undos = 0;
+            for (Connection* each : shared.connections) each->hung_undos_ = 0;
+        }
+        ++shared.hung_undos;
+        ++hung_undos_;
         return;
     }
-    const auto key = keys.find(std::string(resource));
-    if (key == keys.end()) return;
-    if (key->second.token == token.view()) return forget(std::string(resource));
+    const auto key = node_.keys.find(std::string(resource));
+    if (key == node_.keys.end()) return;
+    if (key->second.token == token.view()) return node_.forget(std::string(resource));
     Asked release({.step = Step::release, .resource = resource, .token = &token}, 0, nullptr, 0);
-    apply(release);  // It may be one of several readers.
+    node_.apply(release, now());  // It may be one of several readers.
 }
 
-void ScriptedNode::close() {
-    log.emplace_back("close");
+/// A close must not wait for the undos of other services.
+std::size_t ScriptedNode::Connection::pending_undos() const noexcept {
+    const std::lock_guard lock(node_.private_->mutex);
+    const std::size_t of_others = node_.private_->hung_undos - hung_undos_;
+    return node_.unconfirmed_undos - std::min(node_.unconfirmed_undos, of_others);
+}
+
+void ScriptedNode::Connection::close() {
+    Private& shared = *node_.private_;
+    const std::lock_guard lock(shared.mutex);
+    node_.log.emplace_back("close");
     closed_ = true;
-    for (Asked& one : std::exchange(private_->hanging, {})) {
-        if (one.to == nullptr) continue;
-        one.answer = {.vote = NodeVote::unknown, .cause = &closed_cause_};
-        answer_later(std::move(one));
+    node_.closed_ = std::ranges::all_of(shared.connections, &Connection::closed_);
+    for (Asked& one : std::exchange(shared.hanging, {})) {
+        if (one.from != this) {
+            shared.hanging.push_back(std::move(one));
+        } else if (one.to != nullptr) {
+            one.answer = {.vote = NodeVote::unknown, .cause = &shared.closed_cause};
+            answer_later(std::move(one));
+        }
     }
 }
 
-nodes::NodeStatus ScriptedNode::status() const {
-    nodes::NodeStatus status;
-    status.label = label_;
-    status.kind = "scripted";
-    status.ready = ready();
-    if (!status.ready) status.cause = closed_ ? closed_cause_ : cause;
-    return status;
+nodes::NodeStatus ScriptedNode::Connection::status() const {
+    return node_.private_->status_of(node_, closed_);
 }
 
-void ScriptedNode::answer_later(Asked asked) {
-    private_->answers.push_back(std::move(asked));
-    if (private_->answers.size() == 1) loop_->post([this] { deliver(); });
+void ScriptedNode::Connection::answer_later(Asked asked) {
+    answers_.push_back(std::move(asked));
+    if (answers_.size() == 1) loop_->post([this] { deliver(); });
 }
 
-void ScriptedNode::deliver() {
-    for (Asked& one : std::exchange(private_->answers, {}))
-        private_->answers_now.push_back(std::move(one));
-    while (!private_->answers_now.empty()) {
-        Asked one = std::move(private_->answers_now.front());
-        private_->answers_now.pop_front();
+void ScriptedNode::Connection::deliver() {
+    for (Asked& one : std::exchange(answers_, {})) answers_now_.push_back(std::move(one));
+    while (!answers_now_.empty()) {
+        Asked one = std::move(answers_now_.front());
+        answers_now_.pop_front();
         one.answer.text = one.text;
         if (one.to != nullptr) one.to->on_answer(one.tag, one.answer);
     }
+}
+
+// ---- the node ----
+
+ScriptedNode::ScriptedNode(std::string label)
+    : label_(std::move(label)), private_(std::make_unique<Private>(*this)) {}
+
+ScriptedNode::~ScriptedNode() = default;
+
+void ScriptedNode::change(bool ready_now, bool settled_now) {
+    is_ready = ready_now;
+    is_settled = settled_now;
+    private_->report([](nodes::NodeEvents& events, int index) { events.on_node_changed(index); });
+}
+
+void ScriptedNode::wake() {
+    const std::lock_guard lock(private_->mutex);
+    mode = Mode::normal;
+    next.clear();
+    for (Asked& one : std::exchange(private_->hanging, {})) {
+        if (one.to == nullptr) continue;
+        Connection& from = *one.from;
+        apply(one, from.now());
+        from.answer_later(std::move(one));
+    }
+}
+
+void ScriptedNode::notify(const std::string& resource) {
+    private_->report(
+        [&](nodes::NodeEvents& events, int index) { events.on_wake(index, resource); });
+}
+
+void ScriptedNode::notify_moved(const nodes::KeyFilter& moved) {
+    private_->report(
+        [&](nodes::NodeEvents& events, int index) { events.on_keys_moved(index, moved); });
+}
+
+bool ScriptedNode::holds(const std::string& resource) const {
+    const std::lock_guard lock(private_->mutex);
+    const auto& all = private_->connections;
+    if (!all.empty()) return has_key_at(*this, resource, all.back()->now());
+    return has_key_at(*this, resource,
+                      private_->last_loop ? private_->last_loop->now() : Instant{});
+}
+
+std::size_t ScriptedNode::count(const std::string& step) const {
+    return static_cast<std::size_t>(std::count(log.begin(), log.end(), step));
+}
+
+void ScriptedNode::live_on(std::shared_ptr<nodes::Loop> loop) {
+    private_->direct.live_on(std::move(loop));
+}
+
+void ScriptedNode::open(int index, nodes::NodeEvents& events) {
+    private_->direct.open(index, events);
+}
+
+nodes::Ticket ScriptedNode::ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) {
+    return private_->direct.ask(ask, to, tag);
+}
+
+void ScriptedNode::give_up(nodes::Ticket ticket, bool unresponsive) {
+    private_->direct.give_up(ticket, unresponsive);
+}
+
+void ScriptedNode::undo(std::string_view resource, const Token& token, Nanos ttl) {
+    private_->direct.undo(resource, token, ttl);
+}
+
+std::size_t ScriptedNode::pending_undos() const noexcept {
+    const bool is_wrapped = private_->direct.has_loop();
+    return is_wrapped ? private_->direct.pending_undos() : unconfirmed_undos;
+}
+
+void ScriptedNode::close() { private_->direct.close(); }
+
+nodes::NodeStatus ScriptedNode::status() const { return private_->status_of(*this, closed_); }
+
+ScriptedNode::Mode ScriptedNode::take_mode() {
+    if (next.empty()) return mode;
+    const Mode taken = next.front();
+    next.pop_front();
+    return taken;
 }
 
 void ScriptedNode::refuse(Asked& asked) const {
@@ -189,7 +361,7 @@ void ScriptedNode::refuse(Asked& asked) const {
 
 /// Copies the resource from the public maps, lets the memory node's code do the step, and copies
 /// the changes back.
-void ScriptedNode::apply(Asked& asked) {
+void ScriptedNode::apply(Asked& asked, Instant now) {
     const std::string& name = asked.resource;
     const auto stored = [&](const auto& map) {
         const auto found = map.find(name);
@@ -210,11 +382,12 @@ void ScriptedNode::apply(Asked& asked) {
 
     const nodes::Ask ask = asked.ask();
     nodes::MemoryReply reply;
-    const nodes::MemorySteps steps{.now = loop_->now()};
-    reply.answer.vote =
-        ask.step == Step::survey
-            ? nodes::survey_slots(ask, reply, [this](auto& slot) { return holds(slot); })
-            : steps.perform(ask, its, reply);
+    const nodes::MemorySteps steps{.now = now};
+    const auto is_taken = [&](const std::string& key_name) {
+        return has_key_at(*this, key_name, now);
+    };
+    reply.answer.vote = ask.step == Step::survey ? nodes::survey_slots(ask, reply, is_taken)
+                                                 : steps.perform(ask, its, reply);
 
     if (its.end != key.until || its.holder != holder)
         keys[name] = {std::string(its.holder.view()), its.end};
@@ -227,7 +400,7 @@ void ScriptedNode::apply(Asked& asked) {
     asked.text = reply.text;
     if (reply.answer.vote == NodeVote::failed) asked.answer.cause = &cause;
     if (reply.answer.vote != NodeVote::refused || ask.step == Step::read_mark) return;
-    if (holds(name)) {
+    if (is_taken(name)) {
         asked.text = key.token;
         // Redis rounds the time left down.
         if (asked.answer.value > 0)
@@ -236,40 +409,7 @@ void ScriptedNode::apply(Asked& asked) {
     asked.answer.subscribed = ask.step == Step::acquire && ask.wake && notifies;
 }
 
-// ---- the nodes of one service ----
-
-namespace {
-
-/// The service owns this wrapper. The test's node lives on when the service has ended.
-class Borrowed final : public nodes::Node {
-  public:
-    explicit Borrowed(std::shared_ptr<ScriptedNode> node) : node_(std::move(node)) {}
-
-    void open(int index, nodes::NodeEvents& events) override { node_->open(index, events); }
-    bool ready() const noexcept override { return node_->ready(); }
-    bool settled() const noexcept override { return node_->settled(); }
-    nodes::Abilities abilities() const noexcept override { return node_->abilities(); }
-    void prepare_wake() override { node_->prepare_wake(); }
-    bool can_wake() const noexcept override { return node_->can_wake(); }
-    nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
-        return node_->ask(ask, to, tag);
-    }
-    void give_up(nodes::Ticket ticket, bool unresponsive) override {
-        node_->give_up(ticket, unresponsive);
-    }
-    void undo(std::string_view resource, const Token& token, Nanos ttl) override {
-        node_->undo(resource, token, ttl);
-    }
-    std::size_t pending_undos() const noexcept override { return node_->pending_undos(); }
-    void close() override { node_->close(); }
-    nodes::NodeStatus status() const override { return node_->status(); }
-    const std::string& label() const noexcept override { return node_->label(); }
-
-  private:
-    std::shared_ptr<ScriptedNode> node_;
-};
-
-}  // namespace
+// ---- a set of nodes ----
 
 ScriptedNodes::ScriptedNodes(int count) {
     for (int i = 0; i < count; ++i) {
@@ -281,8 +421,7 @@ std::vector<nodes::NodeFactory> ScriptedNodes::factories() const {
     std::vector<nodes::NodeFactory> made;
     for (const auto& node : nodes_) {
         made.push_back([node](std::shared_ptr<nodes::Loop> loop) {
-            node->live_on(std::move(loop));
-            return std::make_unique<Borrowed>(node);
+            return std::make_unique<ScriptedNode::Connection>(node, std::move(loop));
         });
     }
     return made;

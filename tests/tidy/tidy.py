@@ -115,6 +115,7 @@ FRONT_FILES = {
     "lib/recipes/lock_table.cpp",
     "lib/service/handles/service_state.cpp",
     "lib/service/handles/service_state.h",
+    "lib/testing/scripted_node.cpp",
 }
 
 # Pages whose C++ is taken from the examples, so that it is compiled and run.

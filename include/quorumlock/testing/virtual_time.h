@@ -40,8 +40,8 @@ class VirtualTime {
     VirtualTime& operator=(const VirtualTime&) = delete;
 
     /// Opens a service with options.nodes: scripted nodes, or your own if they need no threads. You
-    /// can open several services, and use NamedLocks::over(service). Errors as LockService::open().
-    /// options.loop must be null.
+    /// can open several services, also on the same ScriptedNodes, and use
+    /// NamedLocks::over(service). Errors as LockService::open(). options.loop must be null.
     Result<LockService> open(ServiceOptions options);
 
     /// Returns the virtual time. Compare it with Lock::validity_end().
