@@ -182,10 +182,14 @@ std::string Error::to_string() const {
     std::string text = message();
     for (const auto& report : nodes()) {
         if (report.kind == CauseClass::not_needed) continue;
-        text += "\n  " + report.node + ": " + node_vote_name(report.vote);
-        if (!report.cause.empty()) text += ": " + report.cause;
+        text += "\n  " + format_as(report);
     }
     return text;
+}
+
+std::string format_as(const NodeReport& report) {
+    return printable(joined({report.node, ": ", node_vote_name(report.vote),
+                             report.cause.empty() ? "" : ": ", report.cause}));
 }
 
 std::ostream& operator<<(std::ostream& out, Errc code) { return out << errc_name(code); }

@@ -103,6 +103,7 @@ WARNINGS_WITH_WALL = [
 ERRORS = [
     ('if (locks.acquire("a")) work();', "bool"),
     ('if (named.try_acquire("a").get()) work();', "bool"),
+    ('if (named.try_acquire("a").get() == false) co_return; work();', "no match|invalid operands"),
     ('auto lock = locks.acquire("a", {.ttl = 30});', "convert|viable|matching"),
     ('Lock copy = mine;', "deleted"),
     ("[]() -> Result<int> { return {}; };", "explicit|convert"),
@@ -110,8 +111,10 @@ ERRORS = [
 # The program says so when it runs. Another client holds "taken".
 AT_RUN_TIME = [
     ('auto lock = locks.acquire("taken").get();', "never looked at the result"),
+    ('auto lock = locks.acquire("taken").get().transform_error([](Error error) { return error; });', "never looked at the result"),
     ('auto all = locks.acquire_all({"a", "taken"}).get();', "never looked at the result"),
-    ('auto lock = locks.acquire("taken").get().value();', "holds an error: contended"),
+    ('auto lock = locks.acquire("taken").get().value();', "LockException.*\\s.*contended"),
+    ('auto lock = *locks.acquire("taken").get();', "holds an error: contended"),
     ('Mutex m(locks, "a"); m.lock(); std::thread([&] { m.unlock(); }).join();', "has not locked it"),
     ('Mutex m(locks, "a"); m.lock(); m.lock();', "use a RecursiveMutex"),
     ('locks.acquire("taken").then([](auto) {}); (void)locks.inspect("taken").as_future().get();',

@@ -90,8 +90,17 @@ TEST(ResultOfNothing, is_success_or_an_error) {
     EXPECT_EQ(std::move(bad).error().message(), "orders:42 is held by another");
 }
 
+TEST(Result, value_throws_the_error) {
+    Result<int> bad(failure());
+    EXPECT_THROW((void)bad.value(), LockException);
+    EXPECT_THROW((void)std::as_const(bad).value(), LockException);
+    EXPECT_THROW((void)std::move(bad).value(), LockException);
+    EXPECT_THROW((void)Result<bool>(failure()).value(), LockException);
+    EXPECT_THROW(Result<void>(failure()).value(), LockException);
+}
+
 TEST(ResultDeath, asking_for_what_is_not_there_prints_the_error_and_ends_the_program) {
-    EXPECT_DEATH((void)Result<int>(failure()).value(), "contended: orders:42 is held by another");
+    EXPECT_DEATH((void)*Result<int>(failure()), "contended: orders:42 is held by another");
     EXPECT_DEATH((void)Result<std::string>(failure())->size(), "orders:42 is held by another");
     EXPECT_DEATH(
         {
@@ -101,7 +110,7 @@ TEST(ResultDeath, asking_for_what_is_not_there_prints_the_error_and_ends_the_pro
         "orders:42 is held by another");
     EXPECT_DEATH((void)Result<int>(7).error(),
                  "error\\(\\) was called on a Result that holds a value");
-    EXPECT_DEATH(Result<void>(failure()).value(), "orders:42 is held by another");
+    EXPECT_DEATH(*Result<void>(failure()), "orders:42 is held by another");
     EXPECT_DEATH((void)Result<void>().error(), "holds a value");
     EXPECT_DEATH((void)Execution<int>().value(), "its function did not run");
 }
