@@ -13,8 +13,6 @@ namespace {
 
 /// Further events are dropped, except warnings, of which there are few.
 constexpr std::size_t kMaxQueuedEvents = 1024;
-/// A server that fails now and then is reported at most once in this time.
-constexpr Nanos kServerReportPause = std::chrono::minutes(1);
 /// In an outage, each lock tries to renew up to a hundred times. Each loss is still reported.
 constexpr Nanos kRenewalReportPause = std::chrono::seconds(10);
 
@@ -108,21 +106,12 @@ void Events::on_hold_end(const HoldEvent& event) {
             ", and another client may hold it now");
 }
 
-void Events::on_node_answer(const NodeAnswerEvent& event) {
-    const bool down = event.vote == NodeVote::failed || event.vote == NodeVote::unknown;
-    if (mode_ == QL_EVENTS_DEBUG) calls_.on_node_answer(event);
-    if (!down && servers_.empty()) return;
-    // A quarantined server answers these steps too, so they don't show that it can vote.
-    if (!down && (event.step == NodeStep::release || event.step == NodeStep::repair)) return;
-    auto found = servers_.find(event.node);
-    if (found == servers_.end()) found = servers_.emplace(event.node, Server{}).first;
-    auto& [name, server] = *found;
-    if (down == server.down) return;
-    if (down && server.reported && event.at - *server.reported < kServerReportPause) return;
-    server.down = down;
-    if (!down) return add(QL_EVENT_SERVER_UP, LogLevel::info, name, name + " votes again");
-    server.reported = event.at;
-    add(QL_EVENT_SERVER_DOWN, LogLevel::warning, name, name + " cannot vote: " + event.cause);
+void Events::on_node_answer(const NodeAnswerEvent& event) { calls_.on_node_answer(event); }
+
+void Events::on_node_state(const NodeStateEvent& event) {
+    LoggingObserver([&](LogLevel level, std::string_view line) {
+        add(event.ready ? QL_EVENT_SERVER_UP : QL_EVENT_SERVER_DOWN, level, event.node, line);
+    }).on_node_state(event);
 }
 
 void Events::on_notice(const NoticeEvent& event) {

@@ -3,7 +3,6 @@
 
 #include <deque>
 #include <functional>
-#include <map>
 #include <memory>
 #include <mutex>
 #include <optional>
@@ -40,14 +39,10 @@ class Events final : public Observer {
     void on_break(const BreakEvent& event) override;
     void on_hold_end(const HoldEvent& event) override;
     void on_node_answer(const NodeAnswerEvent& event) override;
+    void on_node_state(const NodeStateEvent& event) override;
     void on_notice(const NoticeEvent& event) override;
 
   private:
-    struct Server {
-        bool down = false;
-        std::optional<Instant> reported;
-    };
-
     void add(ql_event_kind kind, LogLevel level, std::string_view name, std::string_view message);
 
     const std::shared_ptr<Desk> desk_;
@@ -57,7 +52,6 @@ class Events final : public Observer {
     LoggingObserver calls_;       ///< The caller gets these errors, so they are at most `info`.
     LoggingObserver background_;  ///< Renewals and breaks.
     std::set<std::string, std::less<>> warnings_;
-    std::map<std::string, Server, std::less<>> servers_;
     std::optional<Instant> renewal_reported_;  ///< When a failed renewal was last reported.
     detail::FirstLosses printed_losses_;
 

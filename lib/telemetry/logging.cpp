@@ -117,12 +117,19 @@ void LoggingObserver::on_hold_end(const HoldEvent& event) {
 }
 
 void LoggingObserver::on_node_answer(const NodeAnswerEvent& event) {
-    const bool answered = event.vote == NodeVote::granted || event.vote == NodeVote::refused;
-    const LogLevel level = answered ? LogLevel::debug : LogLevel::info;
-    if (!admits(level, event.at)) return;
+    if (!admits(LogLevel::debug, event.at)) return;
     const std::string vote = std::string(node_vote_name(event.vote)) + " to " +
                              node_step_name(event.step) + " " + std::string(event.resource);
-    write(level, "node " + std::string(event.node) + ending(vote, event, event.cause));
+    write(LogLevel::debug, "node " + std::string(event.node) + ending(vote, event, event.cause));
+}
+
+/// The service limits these events. Failed calls must not crowd out the line that explains them.
+void LoggingObserver::on_node_state(const NodeStateEvent& event) {
+    const LogLevel level = event.ready ? LogLevel::info : LogLevel::warning;
+    if (level < options_.least) return;
+    const std::string state =
+        event.ready ? " votes again after " + short_duration(event.duration) : " cannot vote";
+    write(level, std::string(event.node) + state + (event.cause.empty() ? "" : ": " + event.cause));
 }
 
 void LoggingObserver::on_execute(const ExecuteEvent& event) {

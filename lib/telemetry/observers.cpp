@@ -73,5 +73,8 @@ void Observers::on_late_reply(const LateReplyEvent& event) {
 void Observers::on_election(const ElectionEvent& event) {
     for (const auto& one : observers_) one->on_election(event);
 }
+void Observers::on_node_state(const NodeStateEvent& event) {
+    for (const auto& one : observers_) one->on_node_state(event);
+}
 
 }  // namespace quorumlock

@@ -17,9 +17,9 @@
 namespace quorumlock {
 
 enum class LogLevel : std::uint8_t {
-    debug,    ///< Calls that succeeded or were contended.
-    info,     ///< A server that failed or did not reply, even if the call succeeded.
-    warning,  ///< Too few servers, or a lock that was lost or broken.
+    debug,    ///< Calls that succeeded or were contended, and each reply of a server.
+    info,     ///< A server that votes again.
+    warning,  ///< A server that cannot vote, too few servers, or a lost or broken lock.
     error,    ///< What does not pass by itself, such as servers that refuse this client.
 };
 const char* log_level_name(LogLevel level) noexcept;
@@ -27,7 +27,8 @@ const char* log_level_name(LogLevel level) noexcept;
 struct LogOptions {
     LogLevel least = LogLevel::info;  ///< Lines below this level are not written.
     /// How many lines of each level are written in one second: 1 .. 1,000,000. Others are counted,
-    /// and the next line of the level says how many there were. Lost locks are always written.
+    /// and the next line of the level says how many there were. A lost lock, and the loss and
+    /// return of a server, are always written.
     std::size_t lines_per_second = 10;
 };
 
@@ -48,6 +49,7 @@ class LoggingObserver final : public Observer {
     void on_execute(const ExecuteEvent& event) override;
     void on_notice(const NoticeEvent& event) override;
     void on_dropped(std::size_t count) override;
+    void on_node_state(const NodeStateEvent& event) override;
 
   private:
     struct Rate {

@@ -5,6 +5,7 @@
 
 #include "lib/base/observer_check.h"
 #include "lib/base/text.h"
+#include "lib/service/loop/servers/availability.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
@@ -36,6 +37,7 @@ Context::Context(env::Env& env, env::Runner& runner, Front& front, Settings sett
                         ? std::make_unique<Observations>(settings_.options.observer, env, runner,
                                                          nodes_, settings_.options.prefix.size())
                         : nullptr),
+      availability_(observations_ ? std::make_unique<Availability>(*this) : nullptr),
       servers_(std::make_unique<Servers>(settings_, labels_)),
       observer_takes_warnings_(observer_takes_warnings(settings_.options)) {}
 

@@ -22,6 +22,7 @@
 
 namespace quorumlock::detail {
 
+class Availability;
 class Lease;
 class Servers;
 class ServiceState;
@@ -84,6 +85,8 @@ class Context {
     Servers& servers() const noexcept { return *servers_; }
     /// Null if there is no observer.
     Observations* observations() const noexcept { return observations_.get(); }
+    /// Likewise.
+    Availability* availability() const noexcept { return availability_.get(); }
     /// Sends a warning to the observer and to on_warning, and to stderr if neither takes it. Each
     /// text is sent once.
     void notice(std::string_view text);
@@ -114,6 +117,7 @@ class Context {
     const Nodes nodes_;
     const std::vector<std::string> labels_;
     std::unique_ptr<Observations> observations_;
+    std::unique_ptr<Availability> availability_;
     std::unique_ptr<Servers> servers_;
     std::vector<std::string> noticed_;
     const bool observer_takes_warnings_;

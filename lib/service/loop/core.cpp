@@ -11,6 +11,7 @@
 #include "lib/service/errors.h"
 #include "lib/service/long_quarantine_text.h"
 #include "lib/service/loop/holding/host_wait.h"
+#include "lib/service/loop/servers/availability.h"
 #include "lib/service/loop/servers/server_risks.h"
 #include "lib/service/loop/servers/servers.h"
 #include "lib/service/loop/survey.h"
@@ -76,7 +77,7 @@ void Core::open() {
     for (std::size_t i = 0; i < context_.nodes().size(); ++i)
         context_.nodes()[i]->open(static_cast<int>(i), *this);
     rounds_.outage().on_node_changed();
-    gauges_.update();
+    gauges_.on_nodes_changed();
     consider_running();
 }
 
@@ -87,7 +88,7 @@ void Core::on_node_changed(int index) {
     rounds_.on_node_changed(index);
     passwords_.on_node_changed();
     restarts_.update();
-    gauges_.update();
+    gauges_.on_nodes_changed();
     consider_running();
     operations_.each([&](OperationState& operation) {
         if (operation.survey) operation.survey->on_node_changed(index);
@@ -129,6 +130,7 @@ nodes::Admission Core::on_handshake(int index, const nodes::ServerIdentity& iden
     const NodeSet trusted = context_.servers().trusted_clocks();
     context_.all_nodes().each([&](int i) { context_.node(i).trust_clock(trusted.has(i)); });
     if (admission.refused.kind == CauseClass::none) restarts_.on_handshake(index, identity);
+    if (Availability* const its = context_.availability()) its->on_handshake(index);
     if (context_.life.keeps_locks()) gauges_.update();
     return admission;
 }

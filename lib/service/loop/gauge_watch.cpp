@@ -4,6 +4,7 @@
 
 #include "lib/protocol/quorum.h"
 #include "lib/service/handles/operation_state.h"
+#include "lib/service/loop/servers/availability.h"
 #include "lib/service/loop/servers/servers.h"
 
 namespace quorumlock::detail {
@@ -19,7 +20,8 @@ void GaugeWatch::update() {
     std::size_t refusing = 0;
     context_.all_nodes().each([&](int i) {
         gauges.undo_pending += context_.node(i).pending_undos();
-        if (context_.node(i).ready()) ++(observations->refuses(i) ? refusing : gauges.ready);
+        if (context_.node(i).ready())
+            ++(context_.availability()->refuses(i) ? refusing : gauges.ready);
     });
     if (context_.life.keeps_locks())
         gauges.quarantined = context_.servers().quarantines().quarantined(now);
@@ -34,6 +36,16 @@ void GaugeWatch::update() {
 void GaugeWatch::on_end(const OperationState& operation) {
     if (&operation == oldest_) find_oldest(List<OperationState>::next(operation));
     update();
+}
+
+void GaugeWatch::on_nodes_changed() {
+    if (Availability* const availability = context_.availability()) availability->update();
+    update();
+}
+
+void GaugeWatch::stop() {
+    context_.env().disarm(timer_);
+    if (Availability* const availability = context_.availability()) availability->stop();
 }
 
 void GaugeWatch::on_timer() {

@@ -17,7 +17,9 @@ class GaugeWatch {
     void update();
     /// Like update(). The operation is still in the list.
     void on_end(const OperationState& operation);
-    void stop() { context_.env().disarm(timer_); }
+    /// Like update(), and also reports the loss or return of a server.
+    void on_nodes_changed();
+    void stop();
 
   private:
     void on_timer();

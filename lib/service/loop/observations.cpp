@@ -14,8 +14,7 @@ Observations::Observations(std::shared_ptr<Observer> observer, env::Env& env, en
       env_(env),
       runner_(runner),
       provider_(nodes[0]->status().kind),
-      prefix_size_(prefix_size),
-      refuses_until_(nodes.size(), Instant::min()) {
+      prefix_size_(prefix_size) {
     for (const auto& node : nodes) {
         if (node->status().kind != provider_) provider_ = "mixed";
     }
@@ -130,24 +129,12 @@ void Observations::add_election(std::string_view resource, ElectionStep step,
     add(resource, event);
 }
 
-void Observations::on_acquire_answer(int node, const nodes::Answer& answer) {
-    // An idle service does not learn that the server has recovered.
-    constexpr Nanos kRefusalLasts = std::chrono::seconds(30);
-    Instant& until = refuses_until_[static_cast<std::size_t>(node)];
-    if (answer.vote < NodeVote::failed) {
-        until = Instant::min();
-    } else if (answer.cause != nullptr) {
-        const CauseClass kind = answer.cause->kind;
-        if (kind == CauseClass::no_space || kind == CauseClass::busy || needs_a_person(kind))
-            until = env_.event_now() + kRefusalLasts;
-    }
-}
-
 void Observations::keep(std::string_view resource, Event event) {
     const auto* const hold = std::get_if<HoldReport>(&event);
     std::unique_lock lock(mutex_);
     if (pending_.size() < kMaxPending || (hold != nullptr && hold->end == HoldEnd::lost) ||
-        std::holds_alternative<ElectionEvent>(event)) {
+        std::holds_alternative<ElectionEvent>(event) ||
+        std::holds_alternative<NodeStateEvent>(event)) {
         pending_.push_back({SmallBytes(resource), std::move(event)});
     } else {
         ++dropped_;
@@ -210,6 +197,7 @@ void Observations::call_observer(Kept& kept) {
         void operator()(const NoticeEvent& event) const { to.on_notice(event); }
         void operator()(const LateReplyEvent& event) const { to.on_late_reply(event); }
         void operator()(const ElectionEvent& event) const { to.on_election(event); }
+        void operator()(const NodeStateEvent& event) const { to.on_node_state(event); }
     };
     const std::size_t prefix = std::holds_alternative<NoticeEvent>(kept.event) ? 0 : prefix_size_;
     std::visit(

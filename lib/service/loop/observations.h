@@ -29,8 +29,8 @@ class OperationState;
 
 class Observations final {
   public:
-    /// Further events are dropped, so that an observer that blocks does not fill the memory. Losses
-    /// and the steps of elections are kept.
+    /// Further events are dropped, so that an observer that blocks does not fill the memory.
+    /// Losses, the steps of elections and the states of servers are kept.
     static constexpr std::size_t kMaxPending = 16'384;
 
     using Nodes = std::span<const std::unique_ptr<nodes::Node>>;
@@ -48,12 +48,6 @@ class Observations final {
     void on_hold() noexcept { ++held_; }
     void on_hold_end() noexcept { --held_; }
 
-    /// A connected server may refuse every lock, for example because it is full. Only its replies
-    /// to acquires show that.
-    void on_acquire_answer(int node, const nodes::Answer& answer);
-    bool refuses(int node) const noexcept {
-        return env_.event_now() < refuses_until_[static_cast<std::size_t>(node)];
-    }
     /// The gauges that follow from the events.
     Gauges counted() const noexcept { return {.held = held_, .waiting = open_acquires_}; }
 
@@ -73,9 +67,9 @@ class Observations final {
     }
 
   private:
-    using Event =
-        std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldReport,
-                     NodeAnswerEvent, ExecuteEvent, NoticeEvent, LateReplyEvent, ElectionEvent>;
+    using Event = std::variant<AcquireEvent, ExtendEvent, ReleaseEvent, BreakEvent, HoldReport,
+                               NodeAnswerEvent, ExecuteEvent, NoticeEvent, LateReplyEvent,
+                               ElectionEvent, NodeStateEvent>;
     using Locked = std::unique_lock<std::mutex>;
     struct Kept {
         SmallBytes resource;
@@ -106,7 +100,6 @@ class Observations final {
     std::string provider_;
     const std::size_t prefix_size_;  ///< Events are made with keys, and delivered with names.
     std::size_t held_ = 0, open_acquires_ = 0;  // used only on the loop
-    std::vector<Instant> refuses_until_;        // likewise
     env::TaskOf<&Observations::deliver> delivery_{*this};
     std::atomic<Instant::rep> end_{Instant::max().time_since_epoch().count()};
     std::atomic<bool> silent_{false};

@@ -203,20 +203,21 @@ TEST_F(CService, queues_events_until_it_is_closed) {
     EXPECT_EQ(code_of(more), QL_CLOSED);
 }
 
-TEST(CEvents, a_release_does_not_show_that_a_server_votes_again) {
+TEST(CEvents, the_state_of_a_server_is_an_event_and_its_failed_reply_is_not) {
     c::Events events(std::make_shared<c::Desk>(false), QL_EVENTS_QUEUE);
-    const auto is_reported = [&](NodeStep step, NodeVote vote) {
-        NodeAnswerEvent answer;
-        answer.node = "a";
-        answer.step = step;
-        answer.vote = vote;
-        events.on_node_answer(answer);
-        ql_event event{};
-        return events.next(&event);
-    };
-    EXPECT_TRUE(is_reported(NodeStep::acquire, NodeVote::failed));
-    EXPECT_FALSE(is_reported(NodeStep::release, NodeVote::absent));
-    EXPECT_TRUE(is_reported(NodeStep::acquire, NodeVote::granted));
+    events.on_node_answer({{}, "a", NodeStep::acquire, NodeVote::failed});
+    events.on_node_state({{}, "a", /*ready=*/false, "connection refused"});
+    events.on_node_state({{}, "a", /*ready=*/true});
+    ql_event event{};
+    ASSERT_TRUE(events.next(&event));
+    EXPECT_EQ(event.kind, QL_EVENT_SERVER_DOWN);
+    EXPECT_EQ(event.level, QL_LOG_WARNING);
+    EXPECT_STREQ(event.name, "a");
+    EXPECT_STREQ(event.message, "a cannot vote: connection refused");
+    ASSERT_TRUE(events.next(&event));
+    EXPECT_EQ(event.kind, QL_EVENT_SERVER_UP);
+    EXPECT_EQ(event.level, QL_LOG_INFO);
+    EXPECT_FALSE(events.next(&event));
 }
 
 TEST_F(CService, a_campaign_waits_until_it_is_cancelled) {

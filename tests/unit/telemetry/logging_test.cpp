@@ -72,17 +72,30 @@ TEST_F(Logging, warns_of_losses_and_of_runs_that_outlived_their_lease) {
                              "warning: 7 events were dropped: the observer is too slow"}));
 }
 
-TEST_F(Logging, names_the_node_that_is_not_well) {
-    auto log = observer({.least = LogLevel::info});
+TEST_F(Logging, a_single_reply_is_a_debug_line_even_if_it_has_failed) {
     auto answer = event<NodeAnswerEvent>();
     answer.node = "redis-1";
-    answer.vote = NodeVote::granted;
-    log.on_node_answer(answer);
     answer.vote = NodeVote::unknown;
     answer.cause = "no reply in time";
-    log.on_node_answer(answer);
-    EXPECT_EQ(lines_, (Lines{"info: node redis-1: unknown to acquire orders:42 after 1.5 ms: no "
+    observer({.least = LogLevel::info}).on_node_answer(answer);
+    observer().on_node_answer(answer);
+    EXPECT_EQ(lines_, (Lines{"debug: node redis-1: unknown to acquire orders:42 after 1.5 ms: no "
                              "reply in time"}));
+}
+
+TEST_F(Logging, the_state_of_a_server_is_written_whatever_came_before) {
+    auto log = observer({.lines_per_second = 1});
+    log.on_acquire(event<AcquireEvent>(Errc::no_quorum));
+    lines_.clear();
+    auto lost = event<NodeStateEvent>(), back = event<NodeStateEvent>();
+    lost.node = back.node = "redis-1";
+    lost.cause = "connection refused";
+    back.ready = true;
+    log.on_node_state(lost);
+    log.on_node_state(back);
+    observer({.least = LogLevel::warning}).on_node_state(back);
+    EXPECT_EQ(lines_, (Lines{"warning: redis-1 cannot vote: connection refused",
+                             "info: redis-1 votes again after 1.5 ms"}));
 }
 
 TEST_F(Logging, writes_nothing_below_its_least_level) {

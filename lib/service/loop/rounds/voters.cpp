@@ -11,6 +11,7 @@ Voters::Voters(const Context& context)
       nodes(context.nodes()),
       all(context.all_nodes()),
       observations(context.observations()),
+      availability(context.availability()),
       labels(context.labels()),
       quarantines(context.servers().quarantines()),
       trips(settings, nodes.size()),

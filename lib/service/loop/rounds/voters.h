@@ -24,6 +24,7 @@
 
 namespace quorumlock::detail {
 
+class Availability;
 class Context;
 class Observations;
 
@@ -42,6 +43,7 @@ class Voters {
     const std::span<const std::unique_ptr<quorumlock::nodes::Node>> nodes;
     const NodeSet all;
     Observations* const observations;
+    Availability* const availability;
     const std::vector<std::string>& labels;
     const protocol::Quarantines& quarantines;
     RoundTrips trips;
