@@ -56,9 +56,10 @@ def test_a_finalizer_can_use_the_locks_of_its_cycle(servers, name, finalizer):
 def test_a_service_stays_open_while_its_log_thread_can_reach_it(servers, name):
     """Python 3.15 clears that thread's weak reference only after the finalizers."""
     program = """
+before = set(threading.enumerate())
 locks = connect()
 lock = locks.acquire(name, ttl=60).get()
-[thread] = [each for each in threading.enumerate() if each.name == "quorumlock-log"]
+[thread] = set(threading.enumerate()) - before
 Cycle(locks, lock, last_words=lambda *_: print(rival.inspect(name).holder is not None and thread.is_alive()))
 del locks, lock
 gc.collect()

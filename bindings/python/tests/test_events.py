@@ -51,7 +51,9 @@ def test_a_loss_is_logged_although_the_first_acquire_was_interrupted(monkeypatch
     def interrupted(_):
         raise InterruptedError
 
-    locks = quorumlock.connect("memory:")
+    with monkeypatch.context() as patch:
+        patch.setattr(quorumlock._log, "is_uwsgi_master", lambda: True)  # It starts no thread.
+        locks = quorumlock.connect("memory:")
     with monkeypatch.context() as patch, pytest.raises(InterruptedError):
         patch.setattr(threading.Thread, "start", interrupted)
         locks.acquire("a").get()
@@ -79,6 +81,20 @@ def test_a_dead_server_is_logged_once(new_servers, caplog):
                 pass
     [record] = logged(caplog, "server_down")
     assert (record.levelno, record.subject) == (logging.WARNING, new_servers.sockets[2])
+
+
+def test_a_program_without_calls_logs_the_loss_and_the_return_of_a_server(new_servers, caplog):
+    caplog.set_level(logging.INFO, "quorumlock")
+    new_servers.freeze(2)
+    with quorumlock.connect(new_servers.uris, restart_guard="off"):
+
+        def states():
+            return [(each.event, each.levelno) for each in caplog.records if each.subject == new_servers.sockets[2]]
+
+        eventually(states)
+        new_servers.resume(2)
+        eventually(lambda: len(states()) > 1)
+    assert states() == [("server_down", logging.WARNING), ("server_up", logging.INFO)]
 
 
 def test_an_error_that_is_raised_is_no_warning(caplog):

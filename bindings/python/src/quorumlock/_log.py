@@ -63,6 +63,7 @@ class EventLog(Pump):
     def __init__(self, service: _c.Service) -> None:
         super().__init__(service, _c.await_event)
         self._mutex = threading.RLock()  # Keeps the order of the events.
+        self.follow()  # A server may be lost before the first call.
 
     def follow(self) -> None:
         if not self._followed and not _exit.exiting:  # Nobody would end the thread.
