@@ -77,6 +77,18 @@ TEST_F(CliLead, says_what_the_servers_reply_when_they_refuse_to_write) {
     EXPECT_TRUE(one->wait_for_out("leads "));
 }
 
+TEST_F(CliLead, logs_the_loss_and_the_return_of_a_server) {
+    auto one = machine(kLeads);
+    ASSERT_TRUE(one->wait_for_out("leads "));
+    const auto logs = [&](const std::string& text) {
+        return eventually([&] { return one->err().contains(server(4).label() + text); });
+    };
+    server(4).command({"CONFIG", "SET", "min-replicas-to-write", "1"});
+    EXPECT_TRUE(logs(" cannot vote: ")) << one->err();
+    server(4).command({"CONFIG", "SET", "min-replicas-to-write", "0"});
+    EXPECT_TRUE(logs(" votes again")) << one->err();
+}
+
 TEST_F(CliLead, is_not_kept_waiting_by_a_key_that_is_not_a_lock) {
     for (int i = 0; i < 3; ++i) server(i).command({"SET", "jobs", "of an application"});
     const CliEnd lead = end_of(*machine(kLeads));

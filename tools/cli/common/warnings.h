@@ -13,6 +13,8 @@ class Warnings {
     /// Call it before the service is opened with `settings`. `context` must outlive the service.
     Warnings(const Context& context, Settings& settings, bool quiet);
 
+    /// Also prints the loss and the return of each server. Call it before the service is opened.
+    void add_server_states(Settings& settings);
     /// Prints the warnings so far, and later ones as they come.
     void show();
 

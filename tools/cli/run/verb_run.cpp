@@ -145,6 +145,8 @@ std::optional<int> run_once(const Context& context, const RunFlags& flags,
         std::vector<std::shared_ptr<Observer>>{refusals, status.observer()});
     if (!advice.empty()) context.notice(advice);
     Warnings warnings(context, plan->settings, flags.quiet);
+    // Only `lead` keeps a log. Cron would mail these lines after each `run`.
+    if (leads(context) && !flags.quiet) warnings.add_server_states(plan->settings);
     auto service =
         detail::open_watched(plan->settings.nodes, plan->settings.service, /*watch=*/nullptr,
                              /*database=*/{}, /*holder=*/{}, passwords);
