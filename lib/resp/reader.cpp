@@ -6,6 +6,7 @@
 
 #include <array>
 #include <new>
+#include <optional>
 #include <utility>
 
 #include "lib/base/cause_parts.h"
@@ -23,7 +24,6 @@ constexpr std::size_t kKeptBytes = 64 * kSlice;
 constexpr std::size_t kKeptParts = 1024;
 constexpr std::size_t kShown = 60;
 
-constexpr const char* kTooLarge = "the reply is larger than 1 MiB";
 constexpr const char* kNotResp2 = "not a Redis reply: it has a part that RESP2 does not have";
 
 bool begins_reply(char c) { return c == '+' || c == '-' || c == ':' || c == '$' || c == '*'; }
@@ -52,11 +52,11 @@ std::string_view unparsed(const redisReader& parser) {
 }
 
 /// hiredis leaves a complete line unparsed only if it is the length of a string that is on its way.
-bool announces_too_much(std::string_view bytes) {
+std::optional<std::uint64_t> announced_length(std::string_view bytes) {
     constexpr std::size_t kLongestLength = 22;
     const std::size_t end = bytes.substr(0, kLongestLength).find("\r\n");
-    return end != std::string_view::npos &&
-           parse_number<std::uint64_t>(bytes.substr(0, end)).value_or(0) > kMaxReplyBytes;
+    if (end == std::string_view::npos) return std::nullopt;
+    return parse_number<std::uint64_t>(bytes.substr(0, end));
 }
 
 template <class... Arguments>
@@ -149,8 +149,15 @@ struct Reader::Callbacks {
     static void* on_array(const redisReadTask* task, Count count) noexcept {
         if (task->type != REDIS_REPLY_ARRAY) return refuse(kNotResp2);
         const auto size = static_cast<std::size_t>(count);
-        if (size > kMaxReplyBytes) return refuse(kTooLarge);
-        if (parsing_reader->depth_ == kMaxDepth) {
+        Reader& reader = *parsing_reader;
+        if (size > reader.max_bytes()) return refuse(reader.too_large());
+        // A stored element takes many times the memory of its shortest form.
+        reader.announced_ += size;
+        if (reader.size_ == Size::large && reader.announced_ > kMaxLargeReplyElements) {
+            reader.met_size_limit_ = true;
+            return refuse("the reply has more than 2,097,152 elements");
+        }
+        if (reader.depth_ == kMaxDepth) {
             return refuse("the reply nests arrays more than 7 deep");
         }
         return add(Type::array, 0, {}, size);
@@ -201,10 +208,14 @@ void Reader::pass_on(std::size_t size) {
     input_.remove_prefix(slice.size());
 }
 
-Reader::Next Reader::next() {
+Reader::Next Reader::next(Size size) {
     if (!cause_.text.empty()) return Next::broken;
+    size_ = size;
     if (fed_ == 0) pass_on(kSlice);
-    if (fed_ == 0) return Next::need_more;
+    if (fed_ == 0) {
+        begin_reply();  // An idle connection keeps no large reply.
+        return Next::need_more;
+    }
     if (const std::string_view bytes = unparsed(*parser_); bytes.size() == fed_) {
         // hiredis discards the bytes of a wrong reply, and they tell what is listening there.
         if (!begins_reply(bytes.front()))
@@ -220,13 +231,17 @@ Reader::Next Reader::next() {
             return fail("not a Redis reply: " + printable(parser_->errstr, kShown));
         }
         const std::size_t rest = reply != nullptr ? unparsed(*parser_).size() : 0;
-        if (fed_ - rest > kMaxReplyBytes) return fail(kTooLarge);
+        if (fed_ - rest > max_bytes()) return fail(too_large());
         if (reply != nullptr) {
             fed_ = rest;
             if (value_.type == Type::array) place_elements();
             return Next::value;
         }
-        if (announces_too_much(unparsed(*parser_))) return fail(kTooLarge);
+        const std::optional<std::uint64_t> length = announced_length(unparsed(*parser_));
+        if (length > max_bytes()) return fail(too_large());
+        // hiredis searches an unfinished line from its start after each slice.
+        if (!length && unparsed(*parser_).size() > kMaxReplyBytes)
+            return fail("a line of the reply is longer than 1 MiB");
         if (input_.empty()) return Next::need_more;
     }
 }
@@ -239,6 +254,13 @@ void Reader::begin_reply() {
     }
     parts_.clear();
     texts_.clear();
+    announced_ = 0;
+}
+
+const char* Reader::too_large() noexcept {
+    met_size_limit_ = true;
+    return size_ == Size::large ? "the reply is larger than 64 MiB"
+                                : "the reply is larger than 1 MiB";
 }
 
 /// Puts the elements of each array next to each other.

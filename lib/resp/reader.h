@@ -37,6 +37,13 @@ struct Value {
 
 inline constexpr int kMaxDepth = 7;
 inline constexpr std::size_t kMaxReplyBytes = 1 << 20;
+/// The bounds of a large reply. They fit a slot map of 16,384 ranges, each with ten members that
+/// have the longest host names.
+inline constexpr std::size_t kMaxLargeReplyBytes = 64 << 20;
+inline constexpr std::size_t kMaxLargeReplyElements = 1 << 21;
+
+/// A reply is `large` if it grows with the server's data: a slot map, or a page of keys.
+enum class Size : std::uint8_t { ordinary, large };
 
 class Reader {
   public:
@@ -50,10 +57,13 @@ class Reader {
     void feed(const char* bytes, std::size_t size);
     /// Reads the next complete reply into value(), which is valid until the next call of next() or
     /// feed(). After `broken`, there are no more replies, and error() is the reason, in one line.
-    Next next();
+    /// `size`: what the caller expects of this reply.
+    Next next(Size size = Size::ordinary);
     const Value& value() const noexcept { return value_; }
     const std::string& error() const noexcept { return cause_.text; }
     const Cause& cause() const noexcept { return cause_; }
+    /// The reason for `broken` is the size of the reply.
+    bool met_size_limit() const noexcept { return met_size_limit_; }
 
   private:
     struct Callbacks;
@@ -70,11 +80,19 @@ class Reader {
     void pass_on(std::size_t size);
     void begin_reply();
     void place_elements();
+    std::size_t max_bytes() const noexcept {
+        return size_ == Size::large ? kMaxLargeReplyBytes : kMaxReplyBytes;
+    }
+    const char* too_large() noexcept;
     Next fail(std::string why, std::string_view advice = {});
 
     std::unique_ptr<redisReader, void (*)(redisReader*)> parser_;
     std::string_view input_;  ///< The caller's bytes that hiredis has not got yet.
     std::size_t fed_ = 0;     ///< Bytes that hiredis has got since the last complete reply.
+
+    Size size_ = Size::ordinary;
+    std::size_t announced_ = 0;  ///< The elements of all arrays of this reply so far.
+    bool met_size_limit_ = false;
 
     Value value_;
     std::vector<Part> parts_;  ///< Its elements at all depths, in the order of their arrival.

@@ -185,6 +185,10 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     void on_ready(Former former) override;
     void on_attempt_failed(const Cause& cause) override;
     void on_heard() override;
+    bool awaits_slots() override {
+        return !pipeline_.empty() &&
+               std::holds_alternative<requests::Slots>(pipeline_.front().request);
+    }
     void on_broken(const Cause& cause) override { lose(cause); }
     void on_deposed(const Cause& cause) override { replace_connection(cause); }
     void replace_connection(const Cause& cause);

@@ -31,5 +31,24 @@ TEST(ClusterSlot, a_range_outside_the_slots_is_refused) {
     EXPECT_EQ(ranges(0, 16384), 0U);
 }
 
+TEST(ClusterSlot, a_map_with_more_ranges_or_members_than_slots_is_refused) {
+    const auto fits = [](int ranges, int members) {
+        std::string reply = "*" + std::to_string(ranges) + "\r\n";
+        for (int range = 0; range < ranges; ++range) {
+            reply += "*" + std::to_string(2 + members) + "\r\n:0\r\n:0\r\n";
+            for (int port = 1; port <= members; ++port)
+                reply += "*2\r\n$1\r\na\r\n:" + std::to_string(port) + "\r\n";
+        }
+        resp::Reader reader;
+        reader.feed(reply.data(), reply.size());
+        EXPECT_EQ(reader.next(resp::Size::large), resp::Reader::Next::value);
+        return !slot_ranges(reader.value(), {}).empty();
+    };
+    EXPECT_TRUE(fits(16384, 3));
+    EXPECT_FALSE(fits(16385, 1));
+    EXPECT_TRUE(fits(1, 16384));
+    EXPECT_FALSE(fits(1, 16385));
+}
+
 }  // namespace
 }  // namespace quorumlock::nodes

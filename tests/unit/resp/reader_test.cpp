@@ -276,6 +276,47 @@ TEST(Reader, a_line_without_end_is_cut_off) {
               "error(" + std::string(60'000, 'x') + ")");
 }
 
+/// Reads `bytes` as a large reply.
+std::string verdict_on_large(std::string_view bytes) {
+    Reader reader;
+    feed(reader, bytes);
+    const Next next = reader.next(Size::large);
+    return next == Next::value ? "value" : next == Next::need_more ? "..." : reader.error();
+}
+
+TEST(Reader, a_large_reply_fits_the_longest_slot_map) {
+    const auto text = [](std::size_t size) {
+        return "$" + std::to_string(size) + "\r\n" + std::string(size, 'x') + "\r\n";
+    };
+    // The host name, the port, the id and an IPv6 address.
+    const std::string member =
+        "*4\r\n" + text(255) + ":65535\r\n" + text(40) + "*2\r\n" + text(2) + text(45);
+    std::string range = "*12\r\n:16383\r\n:16383\r\n", map = "*16384\r\n";
+    for (int i = 0; i < 10; ++i) range += member;
+    for (int i = 0; i < 16384; ++i) map += range;
+    EXPECT_EQ(verdict_on_large(map), "value");
+}
+
+TEST(Reader, a_large_reply_beyond_its_bounds_is_refused_when_that_is_announced) {
+    EXPECT_EQ(verdict_on_large("*1\r\n$67108000\r\n"), "...");
+    EXPECT_EQ(verdict_on_large("*1\r\n$67108865\r\n"), "the reply is larger than 64 MiB");
+    EXPECT_EQ(verdict_on_large("*2097152\r\n"), "...");
+    EXPECT_EQ(verdict_on_large("*2097152\r\n*1\r\n"), "the reply has more than 2,097,152 elements");
+}
+
+TEST(Reader, a_large_reply_has_no_endless_line) {
+    EXPECT_EQ(verdict_on_large("*1\r\n+" + std::string(kMaxReplyBytes + 1, 'x')),
+              "a line of the reply is longer than 1 MiB");
+}
+
+TEST(Reader, the_reply_after_a_large_one_has_the_ordinary_bound) {
+    const std::string one = "$2000000\r\n" + std::string(2'000'000, 'x') + "\r\n", two = one + one;
+    Reader reader;
+    feed(reader, two);
+    EXPECT_EQ(reader.next(Size::large), Next::value);
+    EXPECT_EQ(reader.next(), Next::broken);
+}
+
 TEST(Reader, bad_numbers_are_not_replies) {
     for (const std::string_view bytes :
          {":9223372036854775808\r\n", ":\r\n", ":1x\r\n", "$-2\r\n", "$x\r\n",

@@ -330,10 +330,17 @@ class ServerJudge {
                        "the keys cannot be listed: " + facts_.scan_refused,
                        "run doctor as a user with +scan +pttl and these keys");
         }
+        if (facts_.long_keys.kind != CauseClass::none) {
+            const CauseParts why = CauseParts::of(facts_.long_keys);
+            return say("keys", Severity::warning, "the keys cannot be listed: " + why.what,
+                       why.advice);
+        }
+        constexpr std::size_t kShownOfKey = 60;  // The finding must fit ten of them.
         std::string names;
         for (std::size_t i = 0; i < facts_.odd_keys.size() && i < 10; ++i) {
             const nodes::OddKey& key = facts_.odd_keys[i];
-            names += (i == 0 ? "" : ", ") + one_line(key.name) +
+            names += (i == 0 ? "" : ", ") + printable(key.name, kShownOfKey) +
+                     (key.name.size() > kShownOfKey ? "..." : "") +
                      (key.pttl < 0 ? " (never expires)"
                                    : " (" + std::to_string(key.pttl / 1000) + " s left)");
         }

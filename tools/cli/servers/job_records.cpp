@@ -147,7 +147,7 @@ class RecordScan final : private nodes::QuestionEvents {
     void next_batch() {
         for (const std::string& key : std::exchange(to_remove_, {})) questions_.ask({"DEL", key});
         if (const auto cursor = std::exchange(cursor_, std::nullopt)) {
-            questions_.ask({"SCAN", *cursor, "MATCH", all_.pattern, "COUNT", "500"});
+            questions_.ask_for_keys({"SCAN", *cursor, "MATCH", all_.pattern, "COUNT", "500"});
             awaits_keys_ = true;
         }
         questions_.send();

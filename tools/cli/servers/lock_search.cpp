@@ -147,9 +147,9 @@ void LockSearch::next() {
 
 void LockSearch::scan() {
     batch_ = Batch::scan;
-    questions_.ask({"SCAN", *cursor_, "MATCH",
-                    options_.prefix + scan_pattern(options_, seeks_old_locks()), "COUNT",
-                    resp::Decimal(kKeysInScan).view(), "TYPE", "string"});
+    questions_.ask_for_keys({"SCAN", *cursor_, "MATCH",
+                             options_.prefix + scan_pattern(options_, seeks_old_locks()), "COUNT",
+                             resp::Decimal(kKeysInScan).view(), "TYPE", "string"});
     questions_.send();
 }
 

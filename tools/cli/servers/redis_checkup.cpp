@@ -96,6 +96,10 @@ void RedisCheckup::start() {
 }
 
 void RedisCheckup::on_failed(const Cause& cause) {
+    if (questions_.met_long_keys()) {  // The server is healthy, so the other checks go on.
+        facts_.long_keys = cause;
+        return questions_.start();
+    }
     if (cause.kind == CauseClass::unreachable) {
         const int spare = ::open("/dev/null", O_RDONLY | O_CLOEXEC);
         facts_.out_of_files = spare < 0 && errno == EMFILE;
@@ -277,8 +281,9 @@ void RedisCheckup::ask_clock() {
 }
 
 void RedisCheckup::ask_scan() {
-    ask({Part::scan},
+    questions_.ask_for_keys(
         {"SCAN", cursor_, "MATCH", options_.prefix + options_.scan_pattern, "COUNT", kScanStep});
+    open_.push_back({Part::scan});
     questions_.send();
 }
 
@@ -570,7 +575,8 @@ void RedisCheckup::on_batch_answered() {
         ask_clock();
         return;
     }
-    const bool scanning = !options_.scan_pattern.empty() && facts_.scan_refused.empty();
+    const bool scanning = !options_.scan_pattern.empty() && facts_.scan_refused.empty() &&
+                          facts_.long_keys.kind == CauseClass::none;
     facts_.scan_complete = scanning && facts_.scanned > 0 && cursor_ == "0";
     if (scanning && !facts_.scan_complete && facts_.scanned < options_.scan_limit) {
         ask_scan();

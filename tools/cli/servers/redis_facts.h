@@ -122,6 +122,7 @@ struct RedisFacts {
     std::string mark_refused;         ///< The same for the server's mark.
     std::string client_list_refused;  ///< The same for CLIENT LIST, which needs no key.
     std::string select_refused;       ///< The same for the URI's database.
+    Cause long_keys;                  ///< Why the keys were too long to be scanned.
     Cause scripts_refused;            ///< The error of a server without Lua.
     Cause writes_refused;             ///< OOM, MISCONF and the like: no lock is granted.
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.

@@ -92,7 +92,7 @@ RedisQuestions::RedisQuestions(NodeUri uri, Nanos time_limit, env::Env& env, Que
 
 void RedisQuestions::start() {
     stop();
-    spoke_ = has_wrong_password_ = met_cluster_ = false;
+    spoke_ = has_wrong_password_ = met_cluster_ = met_long_keys_ = false;
     unanswered_.reset();
     if (!session_.read_password(unread_)) {
         env_.arm(alarm_, env_.event_now());
@@ -119,6 +119,11 @@ void RedisQuestions::ask(std::initializer_list<std::string_view> words) {
 void RedisQuestions::ask_encoded(std::string command) {
     unsent_.push_back(std::move(command));
     ++asked_;
+}
+
+void RedisQuestions::ask_for_keys(std::initializer_list<std::string_view> words) {
+    scan_ = asked_;
+    ask(words);
 }
 
 void RedisQuestions::send() {
@@ -159,6 +164,7 @@ void RedisQuestions::on_cluster() {
 void RedisQuestions::on_connected() {
     unsent_.clear();
     asked_ = answered_ = 0;
+    scan_.reset();
     admitted_ = false;
     pauses_ = 0;
     std::string auth;
@@ -168,6 +174,10 @@ void RedisQuestions::on_connected() {
 }
 
 void RedisQuestions::on_heard() { spoke_ = true; }
+
+resp::Size RedisQuestions::next_reply_size() {
+    return !logging_in_ && scan_ == answered_ ? resp::Size::large : resp::Size::ordinary;
+}
 
 void RedisQuestions::on_reply(const resp::Value& reply) {
     env_.arm(alarm_, env_.event_now() + limit_);
@@ -190,12 +200,18 @@ void RedisQuestions::on_reply(const resp::Value& reply) {
     events_.on_answer(answered_++, reply);
     if (connection != session_.number() || answered_ < asked_) return;
     asked_ = answered_ = 0;
+    scan_.reset();
     env_.disarm(alarm_);
     events_.on_batch_answered();
 }
 
 void RedisQuestions::on_disconnected(const Cause& cause) {
     if (!spoke_ && cause.kind != CauseClass::broken && session_.try_next()) return;
+    met_long_keys_ = session_.met_size_limit() && next_reply_size() == resp::Size::large;
+    if (met_long_keys_) {
+        return fail(advised(CauseClass::wrong_data, "one page of its keys is larger than 64 MiB",
+                            "use a pattern that leaves the long keys out"));
+    }
     fail(cause);
 }
 

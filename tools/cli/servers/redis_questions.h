@@ -67,6 +67,8 @@ class RedisQuestions final : private SessionEvents,
     void ask(std::initializer_list<std::string_view> words);
     /// `command` is RESP.
     void ask_encoded(std::string command);
+    /// For SCAN, whose reply may be large, because other programs choose the length of their keys.
+    void ask_for_keys(std::initializer_list<std::string_view> words);
     /// Sends the questions that were asked.
     void send();
     /// Ends the connection. No event follows.
@@ -76,6 +78,7 @@ class RedisQuestions final : private SessionEvents,
     const NodeUri& uri() const noexcept { return uri_; }
     // Reasons for on_failed().
     bool met_cluster() const noexcept { return met_cluster_; }
+    bool met_long_keys() const noexcept { return met_long_keys_; }
     bool met_unfinished_failover() const noexcept {
         return endpoints_ && endpoints_->met_unfinished_failover();
     }
@@ -89,6 +92,7 @@ class RedisQuestions final : private SessionEvents,
   private:
     void on_connected() override;
     void on_heard() override;
+    resp::Size next_reply_size() override;
     void on_reply(const resp::Value& reply) override;
     void on_disconnected(const Cause& cause) override;
     bool on_seed_reply(const resp::Value& reply, const NodeUri& seed) override;
@@ -110,6 +114,7 @@ class RedisQuestions final : private SessionEvents,
     env::TimerOf<&RedisQuestions::on_alarm> alarm_{*this};
     std::deque<std::string> unsent_;
     std::size_t asked_ = 0, answered_ = 0;  ///< Of this batch.
+    std::optional<std::size_t> scan_;       ///< The index of this batch's SCAN.
     Instant sent_{};
     bool logging_in_ = false;
     bool admitted_ = false;  ///< A reply has shown that the server wants no further login.
@@ -117,6 +122,7 @@ class RedisQuestions final : private SessionEvents,
     std::optional<std::size_t> unanswered_;
     bool has_wrong_password_ = false;
     bool met_cluster_ = false;
+    bool met_long_keys_ = false;
     bool spoke_ = false;  ///< The server has replied, so its address is right.
     Cause unread_;        ///< Why the password could not be read.
 };

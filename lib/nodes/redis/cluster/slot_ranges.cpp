@@ -2,7 +2,9 @@
 
 #include <cstdint>
 #include <optional>
+#include <set>
 #include <string_view>
+#include <utility>
 
 #include "lib/base/text.h"
 #include "lib/nodes/redis/redis_commands.h"
@@ -53,6 +55,7 @@ std::string slots_question() { return resp::command({"CLUSTER", "SLOTS"}); }
 std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed) {
     using resp::Type;
     std::vector<SlotRange> ranges;
+    if (reply.size > kClusterSlots) return {};
     for (std::size_t i = 0; reply.type == Type::array && i < reply.size; ++i) {
         const resp::Value& range = reply.elements[i];
         if (range.type != Type::array || range.size < 3) return {};
@@ -71,7 +74,22 @@ std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed
                 ranges.back().replicas.push_back(*replica);
         }
     }
+    // No cluster has more members than slots, and each of them costs the client work.
+    if (members_in(ranges).size() > kClusterSlots) return {};
     return ranges;
+}
+
+std::vector<HostAndPort> members_in(const std::vector<SlotRange>& ranges) {
+    std::vector<HostAndPort> places;
+    std::set<std::pair<std::uint16_t, std::string_view>> known;
+    const auto add = [&](const HostAndPort& place) {
+        if (known.insert({place.port, place.host}).second) places.push_back(place);
+    };
+    for (const SlotRange& range : ranges) {
+        add(range.owner);
+        for (const HostAndPort& replica : range.replicas) add(replica);
+    }
+    return places;
 }
 
 }  // namespace quorumlock::nodes

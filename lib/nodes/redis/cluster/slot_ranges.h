@@ -30,5 +30,7 @@ struct SlotRange {
 std::string slots_question();
 /// Parses its reply, which `seed` has sent. Empty: the reply is something else.
 std::vector<SlotRange> slot_ranges(const resp::Value& reply, const NodeUri& seed);
+/// Each primary and replica once, in the order of the ranges.
+std::vector<HostAndPort> members_in(const std::vector<SlotRange>& ranges);
 
 }  // namespace quorumlock::nodes

@@ -514,6 +514,12 @@ void RedisConnector::on_heard() {
     if (phase_ == Phase::ready) events_.on_heard();
 }
 
+resp::Size RedisConnector::next_reply_size() {
+    const bool is_map = uri_.in_cluster && (phase_ == Phase::ready ? events_.awaits_slots()
+                                                                   : handshake_.awaits_slots());
+    return is_map ? resp::Size::large : resp::Size::ordinary;
+}
+
 void RedisConnector::on_reply(const resp::Value& reply) {
     if (phase_ == Phase::ready) return events_.on_reply(reply);
     if (phase_ == Phase::settling) return on_kill_reply(reply);

@@ -63,6 +63,7 @@ class ConnectorEvents {
 
     // The traffic of a ready connection. See SessionEvents.
     virtual void on_heard() = 0;
+    virtual bool awaits_slots() { return false; }
     virtual void on_reply(const resp::Value& reply) = 0;
     virtual void on_broken(const Cause& cause) = 0;
     /// Like on_broken(), but the server is being replaced, or its name has moved.
@@ -210,6 +211,7 @@ class RedisConnector final : private SessionEvents, private PrimaryWatch::Events
     Instant back_off() { return pacer().back_off(cause_.kind, env_.event_now()); }
 
     void on_heard() override;
+    resp::Size next_reply_size() override;
     void on_reply(const resp::Value& reply) override;
     void on_alarm();
 

@@ -125,6 +125,7 @@ class RedisHandshake {
     /// No reply has arrived yet.
     bool unanswered() const noexcept { return next_ == 0; }
     std::size_t replies_due() const noexcept { return parts_.size() - next_; }
+    bool awaits_slots() const noexcept { return replies_due() > 0 && parts_[next_] == Part::slots; }
 
   private:
     enum class Part : std::uint8_t {

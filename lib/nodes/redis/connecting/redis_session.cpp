@@ -153,6 +153,7 @@ void RedisSession::drop() {
     env_.disarm(failure_timer_);
     reconnect_probes_.stop();
     dialer_->drop();
+    reader_.reset();
     pacer_.on_dropped();
     greeting_ = false;
 }
@@ -196,7 +197,7 @@ void RedisSession::on_open() {
     borrows_session_ = false;
     heard_before_ = heard_;
     replied_ = false;
-    reader_ = std::make_unique<resp::Reader>();
+    reader_ = std::make_shared<resp::Reader>();
     if (tls_) pacer_.on_answered();
     if (tls_ && wait_timer_.armed()) {
         end_silence();
@@ -223,16 +224,17 @@ void RedisSession::on_data(const char* bytes, std::size_t size) {
                          uri_.scheme_suffix)});
     }
     if (first) *any_has_replied_ = true;
+    const std::shared_ptr<resp::Reader> reader = reader_;  // An event may drop the connection.
     events_.on_heard();
-    reader_->feed(bytes, size);
+    reader->feed(bytes, size);
     while (number == number_) {
-        const resp::Reader::Next next = reader_->next();
+        const resp::Reader::Next next = reader->next(events_.next_reply_size());
         if (next == resp::Reader::Next::need_more) return;
         if (next == resp::Reader::Next::broken) {  // Rule N11
-            return events_.on_disconnected(with_lead("not understood: ", one_line(reader_->cause()),
+            return events_.on_disconnected(with_lead("not understood: ", one_line(reader->cause()),
                                                      FailureCode::not_understood));
         }
-        const resp::Value& reply = reader_->value();
+        const resp::Value& reply = reader->value();
         const bool logs_in = !std::exchange(replied_, true);
         if (reply.type == resp::Type::error &&
             classify(reply.text).what == ServerError::bad_credentials) {

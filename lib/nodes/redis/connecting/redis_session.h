@@ -24,6 +24,8 @@ class SessionEvents {
     virtual void on_connected() = 0;
     /// Bytes have arrived. The replies in them follow.
     virtual void on_heard() {}
+    /// The size that the next reply may have (rule N11).
+    virtual resp::Size next_reply_size() { return resp::Size::ordinary; }
     virtual void on_reply(const resp::Value& reply) = 0;
     /// The attempt has failed, or the connection is broken. accepted() and sent() keep their values
     /// until the next call of connect(), try_next() or drop().
@@ -102,6 +104,9 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     /// Nothing has arrived on this connection.
     bool unheard() const noexcept { return heard_ == heard_before_; }
 
+    /// During on_disconnected(): a reply was too large.
+    bool met_size_limit() const noexcept { return reader_ && reader_->met_size_limit(); }
+
     /// It is connected in plain text, and no server of the URI has ever sent a byte. Some ports for
     /// TLS behave like that.
     bool is_mute() const noexcept;
@@ -168,7 +173,8 @@ class RedisSession final : private DialerEvents, private ReconnectProbes::Events
     env::TimerOf<&RedisSession::on_silence> probe_timer_{*this};
     std::unique_ptr<PlainProbe> probe_;
     std::unique_ptr<Dialer> dialer_;
-    std::unique_ptr<resp::Reader> reader_;
+    /// It ends with its connection, because it may hold a large reply. on_data() shares it.
+    std::shared_ptr<resp::Reader> reader_;
     bool greeting_ = false;
     bool replied_ = false;  ///< On this connection.
     PasswordChoice password_;

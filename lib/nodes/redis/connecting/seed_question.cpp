@@ -6,6 +6,7 @@
 
 #include "lib/base/cause_parts.h"
 #include "lib/nodes/redis/cause_advice.h"
+#include "lib/nodes/redis/cluster/slot_ranges.h"
 #include "lib/nodes/redis/connecting/redis_handshake.h"
 #include "lib/nodes/redis/redis_errors.h"
 #include "lib/resp/writer.h"
@@ -18,6 +19,7 @@ SeedQuestion::SeedQuestion(const NodeUri& uri, std::string command, Nanos limit,
       places_(uri.seeds),
       named_(places_.size()),
       command_(std::move(command)),
+      asks_for_slots_(command_ == slots_question()),
       limit_(limit),
       env_(env),
       events_(events) {}
@@ -174,6 +176,11 @@ void SeedQuestion::Call::on_connected() {
     std::string out;
     logging_in = append_auth(out, seed, session.password());
     session.write(out + all.command_);
+}
+
+resp::Size SeedQuestion::Call::next_reply_size() {
+    const bool is_map = phase == Phase::asking && !logging_in && all.asks_for_slots_;
+    return is_map ? resp::Size::large : resp::Size::ordinary;
 }
 
 void SeedQuestion::Call::on_reply(const resp::Value& reply) {

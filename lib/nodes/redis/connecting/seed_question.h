@@ -81,6 +81,7 @@ class SeedQuestion final {
         void become_idle();
         void stop();
         void on_connected() override;
+        resp::Size next_reply_size() override;
         void on_reply(const resp::Value& reply) override;
         void on_disconnected(const Cause& cause) override;
         void on_overdue(const Cause& cause) override;
@@ -108,6 +109,7 @@ class SeedQuestion final {
     std::vector<HostAndPort> places_;  ///< Those of the URI come first.
     const std::size_t named_;
     const std::string command_;
+    const bool asks_for_slots_;
     const Nanos limit_;
     env::Env& env_;
     Events& events_;

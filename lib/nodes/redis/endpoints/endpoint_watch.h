@@ -43,6 +43,9 @@ class EndpointWatch final : public PrimaryWatch {
         void ask(std::string bytes);
         void stop();
         void on_connected() override;
+        resp::Size next_reply_size() override {
+            return phase == Phase::slots ? resp::Size::large : resp::Size::ordinary;
+        }
         void on_reply(const resp::Value& reply) override;
         void judge(bool has_slots);
         void on_disconnected(const Cause& why) override;
