@@ -22,7 +22,7 @@ inline constexpr const char* kStableHosts =
 inline constexpr const char* kOneUri =
     "a cluster's members, or one primary's Sentinels, belong in one URI, as in "
     "redis+cluster://HOST:PORT,HOST:PORT or redis+sentinel://HOST:PORT,HOST:PORT/NAME (rediss+ for "
-    "TLS)";
+    "TLS), with the same login and database";
 /// Follows kOneUri if only the URIs' texts are alike.
 inline constexpr const char* kNeverJoin =
     "but never join the Sentinels of different primaries: give those different names, or list "

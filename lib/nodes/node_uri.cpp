@@ -235,12 +235,9 @@ class UriParser {
             need(uri_.seeds.size() != 1 || uri_.seeds[0].port != 0,
                  "for one unix socket, write unix:///path");
             if (uri_.seeds.size() == 1) uri_.host = uri_.seeds[0].host;
+        }
+        if (known_->name != "redis+sentinel")
             return take_database("the database (after the '/')", decoded("the database", path));
-        }
-        if (known_->name == "redis+cluster") {
-            return need(path.empty() || path == "0",
-                        "nothing may follow the hosts: a cluster has only one database");
-        }
         uri_.primary = percent_decoded(cut(path, '/').before).value_or("");
         need(uri_.by_sentinel() && !has_control(uri_.primary) && uri_.primary.size() <= 253,
              "the name of the primary is missing; write " + scheme_ + known_->form +
@@ -322,7 +319,6 @@ class UriParser {
         if (digits.empty()) return;
         need(!has_database_ || uri_.database == static_cast<int>(number),
              "db names another database than the path");
-        need(!uri_.is_cluster() || number == 0, "a cluster has only one database");
         has_database_ = true;
         uri_.database = static_cast<int>(number);
     }

@@ -42,7 +42,7 @@ struct GivenPassword {
 /// dapr+unix:///path?store=&name=&token_file=&token_env=&independent=
 /// redis+sentinel://[user[:password]@]host[:port],.../NAME[/db]?name=&password_file=&password_env=
 ///     &sentinel_user=&sentinel_password=&sentinel_password_file=&sentinel_password_env=&map=
-/// redis+cluster://[user[:password]@]host[:port],...?name=&password_file=&password_env=&map=
+/// redis+cluster://[user[:password]@]host[:port],...[/db]?name=&password_file=&password_env=&map=
 /// redis+auto://[user[:password]@]host[:port],...[/db]?name=&password_file=&password_env=&map=
 ///
 /// Schemes that begin with rediss use TLS. They also accept

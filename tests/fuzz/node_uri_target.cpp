@@ -91,7 +91,7 @@ class Written {
         }
         text.pop_back();
         if (uri.by_sentinel()) text += "/" + encoded(uri.primary);
-        if (!uri.is_cluster()) text += "/" + std::to_string(uri.database);
+        text += "/" + std::to_string(uri.database);
         add("sentinel_user", uri.sentinel_user);
         add("sentinel_password_file", uri.sentinel_password_file);
         add("sentinel_password_env", uri.sentinel_password_env);

@@ -39,6 +39,7 @@ std::string_view pin_database(std::string_view command, int database, std::strin
     const std::size_t words = take_header(rest);
     const std::string_view name = take_word(rest);
     if (name == "INFO" || name == "PING" || name == "AUTH" || name == "CLIENT") return command;
+    if (name == "ASKING" || name == "CLUSTER") return command;
     const bool is_script = name == "EVAL";
     QL_CHECK(is_script || name == "SET" || name == "GET" || name == "PTTL" || name == "DEL");
     const std::string_view script_or_key = take_word(rest);

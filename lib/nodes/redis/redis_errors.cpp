@@ -28,7 +28,7 @@ constexpr std::string_view kAllowKeys =
     "quorumlock:readers:* and quorumlock:writer:*";
 constexpr std::string_view kListMembers =
     "a cluster's members belong in one URI: write redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT or "
-    "rediss+cluster:// for TLS";
+    "rediss+cluster:// for TLS, with the same login and database";
 constexpr std::string_view kPassCommand =
     "the server, and any proxy before it, must have the command";
 constexpr std::string_view kRename =
@@ -127,8 +127,8 @@ constexpr Row kRows[] = {
      {E::database, C::rejected, true, "check the database number of the node URI"}},
     {"ERR SELECT is not allowed in cluster mode",
      {E::database, C::rejected, true,
-      "a cluster has only database 0, and its members belong in one URI: write "
-      "redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT or rediss+cluster:// for TLS"}},
+      "this cluster has only database 0: write redis+cluster://HOST:PORT,HOST:PORT,HOST:PORT "
+      "without a database, or rediss+cluster:// for TLS"}},
 };
 
 constexpr ErrorMeaning kOther{};

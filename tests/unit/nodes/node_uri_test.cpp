@@ -379,7 +379,9 @@ TEST(NodeUri, members_of_a_cluster) {
     EXPECT_TRUE(uri.is_cluster());
     EXPECT_EQ(places(uri), "a|6379 b|7 ");
     EXPECT_EQ(uri.label, "cluster a:6379");
-    EXPECT_THAT(refused("redis+cluster://a/1"), ::testing::HasSubstr("only one database"));
+    EXPECT_EQ(parsed("redis+cluster://a/1").database, 1);
+    EXPECT_EQ(parsed("redis+cluster://a,b?db=2").database, 2);
+    EXPECT_THAT(refused("redis+cluster://a/main"), ::testing::HasSubstr("the database"));
 }
 
 }  // namespace

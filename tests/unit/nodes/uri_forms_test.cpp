@@ -72,7 +72,7 @@ TEST(UriForms, what_is_not_a_uri_is_named) {
         {"a:6380,password=x,ssl=True", "StackExchange.Redis"},
         {"redis://:pa?ss@a", "write it as %3F"},
         {"redis://a/1?db=2", "another database"},
-        {"redis+cluster://a?db=2", "only one database"},
+        {"redis+cluster://a/1?db=2", "another database"},
         {"redis://:x@a?password=y", "the password is given twice"},
         {"rediss://a?ssl=false", "differ on TLS"},
         {"unix:///s?ssl=true", "differ on TLS"},

@@ -126,6 +126,7 @@ void RedisCheckup::on_connected() {
     open_.clear();
     const RedisSession& session = questions_.session();
     const NodeUri& uri = questions_.uri();
+    facts_.database = uri.database;
     facts_.address = session.by_name() ? session.address() : uri.host;
     if (uri.kind == NodeUri::Kind::redis_unix) facts_.address = uri.path;
     if (const env::TlsServer* const tls = session.tls().get()) {

@@ -73,7 +73,9 @@ std::optional<bool> RedisFacts::saves_data() const {
     return save && count("aof_enabled") ? std::optional(false) : std::nullopt;
 }
 
-std::string RedisFacts::wrong_mode(bool tls) const { return nodes::wrong_mode(info, tls); }
+std::string RedisFacts::wrong_mode(bool tls) const {
+    return nodes::wrong_mode(info, tls, database);
+}
 
 bool RedisFacts::too_old() const { return !new_enough(field("redis_version")); }
 

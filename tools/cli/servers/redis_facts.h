@@ -128,6 +128,7 @@ struct RedisFacts {
     /// writes_refused applies to reads too, as LOADING does, so the other facts are incomplete.
     bool refuses_all = false;
     bool resource_foreign = false;  ///< Another program uses the key of CheckupOptions::resource.
+    int database = 0;               ///< That of the URI.
     /// Whether a script may select the URI's database. nullopt: that is database 0.
     std::optional<bool> scripts_select;
     bool scripts_lack_time = false;  ///< The server has TIME, but no script may call it.

@@ -75,11 +75,12 @@ bool is_cluster_member(std::string_view info) {
     return mode_in(info) == "cluster" && !info_field(info, "role").empty();
 }
 
-std::string wrong_mode(std::string_view info, bool tls) {
+std::string wrong_mode(std::string_view info, bool tls, int database) {
     const std::string write = tls ? "write rediss" : "write redis";
     if (is_cluster_member(info)) {
         return "is a member of a cluster, and its members belong in one URI: " + write +
-               "+cluster://HOST:PORT,HOST:PORT,HOST:PORT";
+               "+cluster://HOST:PORT,HOST:PORT,HOST:PORT" +
+               (database == 0 ? "" : std::format("/{}", database));
     }
     if (mode_in(info) == "sentinel") {
         return "is a Sentinel, and the Sentinels belong in one URI: " + write +
@@ -136,6 +137,7 @@ std::string RedisHandshake::begin(const NodeUri& uri, std::string_view password,
                                   std::string_view mark_key) {
     in_cluster_ = uri.in_cluster;
     tls_ = uri.tls.has_value();
+    database_ = uri.database;
     parts_.clear();
     next_ = 0;
     server_ = {};
@@ -316,7 +318,7 @@ bool RedisHandshake::take_replication(std::string_view info) {
 
 bool RedisHandshake::has_right_mode(std::string_view info) {
     server_.in_cluster = is_cluster_member(info);
-    const std::string wrong = wrong_mode(info, tls_);
+    const std::string wrong = wrong_mode(info, tls_, database_);
     return wrong.empty() || in_cluster_ || fail({CauseClass::not_primary, wrong});
 }
 

@@ -52,7 +52,7 @@ bool is_cluster_member(std::string_view info);
 
 /// INFO server and replication: an error message if this is a Sentinel or a member of a cluster,
 /// with the form of the URI that would work. Empty: it is a plain server.
-std::string wrong_mode(std::string_view info, bool tls);
+std::string wrong_mode(std::string_view info, bool tls, int database);
 
 /// Returns true from 6.0 on, which the scripts need, and if the version cannot be read.
 bool new_enough(std::string_view version);
@@ -155,6 +155,7 @@ class RedisHandshake {
     bool in_cluster_ = false;
     const ClusterIds* cluster_ = nullptr;
     bool tls_ = false;            ///< For messages.
+    int database_ = 0;            ///< Likewise.
     std::string server_section_;  ///< The reply to INFO server.
     std::vector<Part> parts_;
     std::size_t next_ = 0;

@@ -125,7 +125,9 @@ ServerAdmission::Next ServerAdmission::on_handshake(Instant now) {
 /// (rule G9). This also reads the restart record again, which the handshake may have read from
 /// another database.
 ServerAdmission::Next ServerAdmission::try_select() {
-    if (!server().may_be_pooled || uri_.in_cluster) return {Next::Action::confirm};
+    // Most clusters have only database 0, and refuse SELECT.
+    const bool has_one_database = uri_.in_cluster && uri_.database == 0;
+    if (!server().may_be_pooled || has_one_database) return {Next::Action::confirm};
     return complete(
         Question::select,
         resp::command({"EVAL", kSelectScript, server().record ? "1" : "0",

@@ -294,7 +294,7 @@ void EndpointWatch::Link::judge(bool has_slots) {
     session.end_wait();
     if (std::exchange(is_new, false)) connecting_took = all.env_.event_now() - connected_at;
     late = false;
-    cause = {CauseClass::not_primary, wrong_mode(info, access.tls.has_value())};
+    cause = {CauseClass::not_primary, wrong_mode(info, access.tls.has_value(), access.database)};
     replica = Replica::no;
     if (cause.text.empty() && is_replica_now(info)) {
         const bool fails_over = info_field(info, "master_failover_state") == "failover-in-progress";
