@@ -110,9 +110,17 @@ std::vector<NodeReport> lines(const RoundReport& report) {
     return out;
 }
 
+/// A waiter's later rounds end with the first refusals, of which one may be a leftover key's. If
+/// the proven holder still refuses, the nodes that were not heard count for it (rule C7).
 protocol::Tally tally_of(const RoundReport& report) {
     protocol::Tally tally{static_cast<int>(report.replies.size()), report.votes};
     std::ranges::transform(report.replies, tally.parties.begin(), &NodeReply::party);
+    const protocol::Party holder = report.proven_holder;
+    if (holder == protocol::kUnnamedParty || tally.refused_for(holder).empty()) return tally;
+    report.votes.open.each([&](int node) {
+        tally.votes.move(node, NodeVote::refused);
+        tally.parties[static_cast<std::size_t>(node)] = holder;
+    });
     return tally;
 }
 

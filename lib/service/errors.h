@@ -70,6 +70,8 @@ struct RoundReport {
     Nanos time_limit;
     Nanos wall;              ///< The wall clock, since 1970.
     bool held_here = false;  ///< This service already holds the lock.
+    /// An earlier round of this wait has proven that this party has the lock.
+    protocol::Party proven_holder = protocol::kUnnamedParty;
     /// Restarted servers are to blame if there is no quorum, and this is how long it takes until
     /// enough of them may vote.
     std::optional<Nanos> quorum_in{};

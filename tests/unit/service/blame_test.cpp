@@ -102,6 +102,28 @@ TEST_F(Blame, the_holder_is_named_although_a_rivals_key_is_older) {
     EXPECT_THAT(error_after(1s, {.wait = 1s}).to_string(), Not(HasSubstr("rival")));
 }
 
+TEST_F(Blame, a_short_wait_names_the_holder_beside_a_leftover_key) {
+    set_key(0, 'a', "");
+    set_key(1, 'b', "holder");
+    set_key(2, 'b', "holder");
+    const std::string message = error_after(1s, {.wait = 300ms}).message();
+    EXPECT_THAT(message, HasSubstr("held by holder,"));
+    EXPECT_THAT(message, Not(HasSubstr("quorumlock break")));
+}
+
+TEST_F(Blame, a_wait_names_no_holder_whose_key_is_gone) {
+    set_key(0, 'a', "");
+    set_key(1, 'b', "holder");
+    set_key(2, 'b', "holder");
+    Operation<Lock> call = locks->acquire("r", {.wait = 300ms});
+    env.run();
+    env.advance(1ms);
+    node[1]->holder = std::string(32, 'c');
+    node[2]->holder = std::string(32, 'd');
+    env.advance(1s);
+    EXPECT_THAT(call.get().error().message(), Not(HasSubstr("held by")));
+}
+
 TEST_F(Blame, a_rival_is_not_named_for_a_holder_without_a_label) {
     set_key(0, 'a', "rival");
     set_key(1, 'b', "");

@@ -12,6 +12,7 @@
 #include "lib/base/list.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
+#include "lib/protocol/split.h"
 #include "lib/protocol/waiting.h"
 #include "lib/service/handles/waiter.h"
 #include "lib/service/loop/acquiring/line_place.h"
@@ -47,6 +48,7 @@ class WaitQueue final : public ListHook<WaitQueue>,
     env::Timer& timer() noexcept { return timer_; }
     void forget_errors() noexcept {
         last_error.reset();
+        proven_holder = protocol::kUnnamedParty;
         rejected_since.reset();
     }
 
@@ -58,6 +60,8 @@ class WaitQueue final : public ListHook<WaitQueue>,
     SlotSurvey survey;
     /// From the last round that asked all nodes. A caller that gives up gets it (rule A9).
     std::optional<Error> last_error;
+    /// The last party for which a quorum has refused.
+    protocol::Party proven_holder = protocol::kUnnamedParty;
     /// Since when the servers refuse this client, as for a wrong password (rule A11).
     std::optional<Instant> rejected_since;
     Applicant applicant{*this};
