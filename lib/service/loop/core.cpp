@@ -344,7 +344,7 @@ void Core::list_nodes(OperationState& operation) {
         std::ranges::find_if(all, [](const NodeInfo& node) { return node.quarantined > Nanos{0}; });
     if (first != all.end())
         append_to(first->cause, first->parts,
-                  context_.servers().restart_advice(unready, env_.event_now()));
+                  context_.servers().restart_advice(unready, env_.event_now(), /*in_full=*/true));
     operations_.complete(operation, Result<std::vector<NodeInfo>>(std::move(all)));
 }
 

@@ -196,6 +196,8 @@ def test_each_call_says_how_to_prevent_a_quarantined_majority(servers):
     for words in [*LOCKING, ("doctor",)]:
         ended = call(settings, *words)
         assert names_the_section(ended), (words, ended.stdout)
+        if words[0] in ("run", "acquire", "nodes", "doctor"):  # Only the reports have the whole advice.
+            assert ("during updates" in " ".join(ended.stdout.split())) == (words[0] in ("nodes", "doctor")), (words, ended.stdout)
     servers[1].kill()  # One server is in quarantine while the next one is being replaced.
     assert names_the_section(call(settings, *LOCKING[0]))
 

@@ -56,7 +56,8 @@ nodes::Admission Servers::on_handshake(int node, const nodes::ServerIdentity& id
     return quarantines_.on_handshake(node, identity, now);
 }
 
-std::string Servers::restart_advice(const std::vector<NodeReport>& nodes, Instant now) const {
+std::string Servers::restart_advice(const std::vector<NodeReport>& nodes, Instant now,
+                                    bool in_full) const {
     int quarantined = 0, down = 0;
     for (const NodeReport& node : nodes) {
         const bool has_failed = node.vote == NodeVote::failed || node.vote == NodeVote::unknown;
@@ -70,6 +71,7 @@ std::string Servers::restart_advice(const std::vector<NodeReport>& nodes, Instan
     const int spare = total - protocol::quorum(total);
     if (down > spare || down + quarantined <= spare || !quarantines_.follows_restart(now))
         return {};
+    if (!in_full) return brief_restart_advice(labels_.size(), quarantines_.mode());
     return restart_advice_text(labels_.size(), quarantines_.mode());
 }
 

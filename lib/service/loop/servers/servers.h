@@ -30,7 +30,9 @@ class Servers {
     protocol::Quarantines& quarantines() noexcept { return quarantines_; }
     /// How to prevent the failure that has these reports, to be appended to its message. Empty
     /// unless quarantines after restarts or failovers are what keeps a majority from voting.
-    std::string restart_advice(const std::vector<NodeReport>& nodes, Instant now) const;
+    /// `in_full`: it is for a report, and not for the error of a call.
+    std::string restart_advice(const std::vector<NodeReport>& nodes, Instant now,
+                               bool in_full = false) const;
     /// The service has made its first connections.
     void on_opened() noexcept { opened_ = true; }
     /// Nodes whose clock is more than 10 s off this machine's, but agrees with another server's.
