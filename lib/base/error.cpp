@@ -178,6 +178,12 @@ std::optional<Nanos> Error::holder_remaining() const noexcept {
 
 bool Error::held_here() const noexcept { return detail::ErrorParts::of(*this).held_here; }
 
+std::string detail::vote_text(NodeVote vote, std::string_view cause) {
+    if (cause.empty()) return node_vote_name(vote);
+    if (vote == NodeVote::granted) return std::string(cause);
+    return std::string(node_vote_name(vote)).append(": ").append(cause);
+}
+
 std::string Error::to_string() const {
     std::string text = message();
     for (const auto& report : nodes()) {
@@ -188,8 +194,7 @@ std::string Error::to_string() const {
 }
 
 std::string format_as(const NodeReport& report) {
-    return printable(joined({report.node, ": ", node_vote_name(report.vote),
-                             report.cause.empty() ? "" : ": ", report.cause}));
+    return printable(joined({report.node, ": ", detail::vote_text(report.vote, report.cause)}));
 }
 
 std::ostream& operator<<(std::ostream& out, Errc code) { return out << errc_name(code); }

@@ -48,6 +48,10 @@ inline constexpr std::string_view kEvictionRemark =
 /// The same error, with kEvictionRemark if `met_evictions`.
 Error noting_evictions(Error error, bool met_evictions);
 
+/// What follows the node's name in a message: its vote and the cause. A node that has done its part
+/// has only the cause, because "granted" would not fit a release.
+std::string vote_text(NodeVote vote, std::string_view cause);
+
 /// The same error, with `more` at the end of its message.
 Error with_ending(const Error& error, std::string_view more);
 

@@ -52,11 +52,11 @@ std::string cause_of(const NodeReply& reply) {
     if (!reply.answered) return reply.cause.text;
     switch (reply.vote) {
         case NodeVote::granted:
-            if (reply.step == NodeStep::acquire) return "this vote was undone";
+            if (reply.step == NodeStep::acquire) return "granted, but this vote was undone";
             if (reply.step == NodeStep::extend) return "extended";
             if (reply.step == NodeStep::release) return "released";
             if (reply.step == NodeStep::swap) return "had the lock";
-            return "its fencing counter was raised, and the grant undone";
+            return "granted, and raised its fencing counter, but this vote was undone";
         case NodeVote::absent:
             return reply.asked ? "this token does not hold the lock here"
                                : "was not asked, because it never granted this lock";

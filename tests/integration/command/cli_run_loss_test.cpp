@@ -97,7 +97,7 @@ TEST_F(CliRunLoss, proven_loss_ends_the_command_at_once) {
     EXPECT_EQ(end.out, "ready\nasked\n");
     EXPECT_THAT(end.err, HasSubstr("the lock is lost: most of the servers no longer have it"));
     for (int i = 0; i < kNodes; ++i) {
-        const std::string says = i < 3 ? "refused: does not have the lock" : "granted: still holds";
+        const std::string says = i < 3 ? "refused: does not have the lock" : "still holds";
         EXPECT_THAT(end.err, HasSubstr("\n  " + label_of(i) + ": " + says));
     }
     EXPECT_EQ(holding("x"), 0);

@@ -76,6 +76,9 @@ TEST(Error, to_string_has_one_indented_line_a_node) {
               "  a:1: granted\n"
               "  b:2: refused: held for 900 ms more\n"
               "  c:3: unknown: no answer within 50 ms");
+    EXPECT_EQ(
+        Error(Errc::no_quorum, "too few", {{"a:1", NodeVote::granted, "released"}}).to_string(),
+        "too few\n  a:1: released");
 }
 
 TEST(Error, prints_itself_also_in_googletest) {

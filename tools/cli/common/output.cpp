@@ -126,8 +126,8 @@ std::string error_text(std::string_view verb, const Error& error, int exit_code,
     text += one_line(error.message()) + "\n";
     for (const NodeReport& report : error.nodes()) {
         if (report.kind == CauseClass::not_needed) continue;
-        text += "  " + one_line(report.node) + ": " + node_vote_name(report.vote) + ": " +
-                uncut_line(report.cause) + "\n";
+        text += "  " + one_line(report.node) + ": " +
+                detail::vote_text(report.vote, uncut_line(report.cause)) + "\n";
     }
     return text;
 }
