@@ -24,6 +24,11 @@ const char* result_of(const ObservedEvent& event) {
     return event.error ? errc_name(*event.error) : "ok";
 }
 
+/// The names of the votes fit only an acquire.
+const char* outcome_of(NodeVote vote) {
+    return enum_name(vote, {"ok", "refused", "not found", "failed", "outcome unknown"});
+}
+
 LogLevel level_of(const std::optional<Errc>& error) {
     if (!error) return LogLevel::debug;
     switch (*error) {
@@ -118,8 +123,8 @@ void LoggingObserver::on_hold_end(const HoldEvent& event) {
 
 void LoggingObserver::on_node_answer(const NodeAnswerEvent& event) {
     if (!admits(LogLevel::debug, event.at)) return;
-    const std::string vote = std::string(node_vote_name(event.vote)) + " to " +
-                             node_step_name(event.step) + " " + std::string(event.resource);
+    const std::string vote = std::string(node_step_name(event.step)) + " " +
+                             std::string(event.resource) + ": " + outcome_of(event.vote);
     write(LogLevel::debug, "node " + std::string(event.node) + ending(vote, event, event.cause));
 }
 

@@ -79,8 +79,9 @@ TEST_F(Logging, a_single_reply_is_a_debug_line_even_if_it_has_failed) {
     answer.cause = "no reply in time";
     observer({.least = LogLevel::info}).on_node_answer(answer);
     observer().on_node_answer(answer);
-    EXPECT_EQ(lines_, (Lines{"debug: node redis-1: unknown to acquire orders:42 after 1.5 ms: no "
-                             "reply in time"}));
+    EXPECT_EQ(lines_,
+              (Lines{"debug: node redis-1: acquire orders:42: outcome unknown after 1.5 ms: "
+                     "no reply in time"}));
 }
 
 TEST_F(Logging, the_state_of_a_server_is_written_whatever_came_before) {
