@@ -53,6 +53,7 @@ class UndoList {
 
     std::size_t size() const noexcept { return undos_.size(); }
     bool empty() const noexcept { return undos_.empty(); }
+    const std::vector<Undo>& all() const noexcept { return undos_; }
     /// `due` max(): when a connection is ready.
     void add(std::string_view resource, const Token& token, Nanos ttl, const UndoPlan& plan = {},
              Instant due = Instant::max());

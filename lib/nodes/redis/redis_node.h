@@ -26,6 +26,7 @@
 #include <quorumlock/node.h>
 
 #include "lib/env/env.h"
+#include "lib/nodes/named_undos.h"
 #include "lib/nodes/node_uri.h"
 #include "lib/nodes/redis/connecting/redis_connector.h"
 #include "lib/nodes/redis/connecting/silence_watch.h"
@@ -53,7 +54,10 @@ inline constexpr Abilities kRedisAbilities{.fence = true,
                                            .repeats = true,
                                            .late_answers = true};
 
-class RedisNode final : public Node, private ConnectorEvents, private WakeupEvents {
+class RedisNode final : public Node,
+                        public NamedUndos,
+                        private ConnectorEvents,
+                        private WakeupEvents {
   public:
     /// `env` must outlive the node.
     RedisNode(NodeUri uri, const NodeOptions& options, env::Env& env);
@@ -168,6 +172,7 @@ class RedisNode final : public Node, private ConnectorEvents, private WakeupEven
     std::size_t pending_undos() const noexcept override {
         return undos_.size() + pipeline_.undos();
     }
+    void add_undo_keys(std::set<std::string>& keys) override;
     /// Answers all open questions during this call. No other method does that.
     void close() override;
     NodeStatus status() const override;

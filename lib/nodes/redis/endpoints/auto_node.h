@@ -11,7 +11,7 @@
 
 namespace quorumlock::nodes {
 
-class AutoNode final : public Node {
+class AutoNode final : public Node, public NamedUndos {
   public:
     /// `env` must outlive the node.
     AutoNode(NodeUri uri, const NodeOptions& options, env::Env& env)
@@ -36,6 +36,9 @@ class AutoNode final : public Node {
     void close() override {
         env_.disarm(cluster_met_);
         node_->close();
+    }
+    void add_undo_keys(std::set<std::string>& keys) override {
+        cluster_ ? cluster_->add_undo_keys(keys) : server_.add_undo_keys(keys);
     }
     Abilities abilities() const noexcept override { return kRedisAbilities; }
     const std::string& label() const noexcept override { return uri_.label; }

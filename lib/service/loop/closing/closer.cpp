@@ -8,6 +8,7 @@
 
 #include "lib/base/spelling.h"
 #include "lib/service/loop/acquiring/adopter.h"
+#include "lib/service/loop/closing/unconfirmed.h"
 #include "lib/service/loop/holding/held_locks.h"
 #include "lib/service/loop/servers/password_requests.h"
 #include "lib/service/loop/survey.h"
@@ -186,19 +187,24 @@ bool Closer::keeps_draining() {
         // The undos of a server that is down become fewer too, as they expire.
         if (status.ready || status.backlog > 0) drain_->note(i, pending_undos, env_.event_now());
         round_trip = std::max(round_trip, status.round_trip.value_or(Nanos{0}));
-        lines.push_back({node->label(), NodeVote::unknown,
-                         "releases not confirmed: " + std::to_string(pending_undos) +
-                             "; these locks may stay here until they expire"});
+        lines.push_back(unconfirmed_report(status, node->label(), pending_undos));
     }
     const Nanos moment =
         protocol::minority_silence(context_.settings().abilities.patience, round_trip);
     Instant end = drain_->end(is_minority(lines) ? moment : Nanos::max());
-    if (env_.event_now() >= end && !is_minority(lines)) end = await_outage_until();
+    if (env_.event_now() >= end && !is_minority(lines)) end = await_outage_until(lines);
     if ((!lines.empty() || has_last_steps()) && env_.event_now() < end) {
         env_.arm(timer_, std::min(end, env_.event_now() + Drain::kPollEvery));
         return true;
     }
     unconfirmed_ = std::move(lines);
+    if (!is_minority(unconfirmed_)) {
+        const std::string limit = context_.call_limits().has_drain_timeout()
+                                      ? std::format("within {}", spelled("drain_timeout"))
+                                      : "in time";
+        failure_ = unconfirmed_error(
+            context_, "closed, but too few nodes confirmed the releases " + limit, unconfirmed_);
+    }
     warn_of_minority();
     return false;
 }
@@ -212,11 +218,11 @@ bool Closer::has_last_steps() const {
 }
 
 /// The last releases of a shutdown outlast a short outage, but a close keeps its limit (rule R10).
-Instant Closer::await_outage_until() {
+Instant Closer::await_outage_until(const std::vector<NodeReport>& lines) {
     if (context_.call_limits().has_drain_timeout()) return Instant::min();
     releases_.update();
     if (releases_.is_pending()) {
-        fail_overdue_shutdowns();
+        fail_overdue_shutdowns(lines);
         return Instant::max();
     }
     std::optional<Instant> limit;
@@ -258,11 +264,7 @@ void Closer::reply() {
         // Some frameworks kill the process next, so a later warning would never appear.
         if (life_.lingers() && each.closing.kind == Kind::by_user) warn_of_lingering();
         if (is_minority(unconfirmed_)) return operations_.complete(each, Result<void>());
-        operations_.fail(each, Error(Errc::timed_out,
-                                     std::format("closed, but some locks may stay until they "
-                                                 "expire: not every node answered within {}",
-                                                 spelled("drain_timeout")),
-                                     unconfirmed_));
+        operations_.fail(each, *failure_);
     });
 }
 
@@ -276,13 +278,14 @@ void Closer::on_shutdown_limit(OperationState& shutdown) {
 }
 
 /// The caller's timeout holds. The releases continue, and the exit still waits for them.
-void Closer::fail_overdue_shutdowns() {
+void Closer::fail_overdue_shutdowns(const std::vector<NodeReport>& lines) {
     each_close([&](OperationState& each) {
         if (each.closing.kind != Kind::shutdown || env_.event_now() < each.deadline) return;
         operations_.fail(
-            each,
-            Error(Errc::timed_out,
-                  "the shutdown timed out, and some releases are still waiting for the servers"));
+            each, unconfirmed_error(
+                      context_,
+                      "the shutdown timed out, and some releases are still waiting for the servers",
+                      lines));
     });
 }
 

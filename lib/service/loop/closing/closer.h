@@ -54,8 +54,8 @@ class Closer {
 
     bool keeps_draining();
     bool has_last_steps() const;
-    Instant await_outage_until();
-    void fail_overdue_shutdowns();
+    Instant await_outage_until(const std::vector<NodeReport>& lines);
+    void fail_overdue_shutdowns(const std::vector<NodeReport>& lines);
     bool is_minority(const std::vector<NodeReport>& nodes) const;
     void disconnect();
 
@@ -75,6 +75,7 @@ class Closer {
     protocol::ServiceLife& life_;
     std::optional<Drain> drain_;  ///< The deadline of the two draining states.
     std::vector<NodeReport> unconfirmed_;
+    std::optional<Error> failure_;  ///< Set whenever those are more than a minority.
     env::TimerOf<&Closer::advance> timer_{*this};
     env::TimerOf<&Closer::warn_of_lingering> lingering_timer_{*this};
     bool has_named_lingering_ = false;
