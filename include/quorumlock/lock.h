@@ -109,9 +109,10 @@ class Lock {
     QUORUMLOCK_MUST_USE("the downgrade can fail; stop your work if the lock is lost")
     Operation<void> downgrade();
     /// Releases the lock on all nodes. held() is false when this call returns, before the operation
-    /// is done.
+    /// is done. Success does not prove that you held the lock until now: after a loss, the nodes
+    /// may still have your key.
     ///
-    /// Errors: `not_held` if the lock was gone before this call; `no_quorum` if too few nodes
+    /// Errors: `not_held` if the nodes no longer had your key; `no_quorum` if too few nodes
     /// replied within ServiceOptions::outage_grace. The release is then repeated until the service
     /// closes. You need not await it: a close waits for it as for the destructor's release.
     Operation<void> release();
