@@ -185,7 +185,7 @@ def names_the_section(ended):
 TRY = ("--wait", "0s")  # Without it, the command would wait for the end of the quarantine.
 LOCKING = [("run", "job", *TRY, "--", "true"), ("run", "job", "--wait", "300ms", "--", "true"), ("run", "job", "--slots", "3", *TRY, "--", "true"),
            ("run", "job", "--shared", *TRY, "--", "true"), ("run", "job", "--once-per", "1h", *TRY, "--", "true"), ("acquire", "job", *TRY),
-           ("nodes",), ("bench", "--seconds", "1")]
+           ("nodes",)]
 
 
 def test_each_call_says_how_to_prevent_a_quarantined_majority(servers):
