@@ -25,6 +25,7 @@
 #include "tools/cli/bench/recovery.h"
 #include "tools/cli/bench/renew.h"
 #include "tools/cli/bench/run_error.h"
+#include "tools/cli/bench/start.h"
 #include "tools/cli/bench/verdict.h"
 #include "tools/cli/common/context.h"
 #include "tools/cli/common/durations.h"
@@ -77,16 +78,16 @@ void end_at_signals(BenchWindow& window) {
     }
 }
 
-/// Opens a service and checks that a quorum of its nodes is ready.
-Result<LockService> open(const Settings& settings, ServerWatch& servers, MemoryGuard& memory) {
+/// Opens a service, waits for its nodes, and checks that a quorum of them is ready.
+Result<LockService> open(const Context& context, const Settings& settings, const BenchPlan& plan,
+                         const BenchWindow& window, ServerWatch& servers, MemoryGuard& memory) {
     const detail::NodeWatch watch = [&servers](std::unique_ptr<nodes::Node> node, env::Env& env) {
         return servers.watch(std::move(node), env);
     };
     auto service = detail::open_watched(settings.nodes, settings.service, watch);
     if (!service) return service;
-    auto nodes = service->nodes().get();
+    auto nodes = await_servers(context, *service, servers, window, /*quiet=*/plan.process > 0);
     if (!nodes) return std::move(nodes).error();
-    if (auto enough = need_quorum(*nodes); !enough) return std::move(enough).error();
     for (std::size_t i = 0; i < nodes->size(); ++i) {
         servers.records[i]->kind = (*nodes)[i].kind;
         servers.records[i]->version = (*nodes)[i].version;
@@ -121,7 +122,7 @@ BenchReport failed(BenchWindow& window) {
 BenchReport run_service(const Context& context, const Settings& settings, const BenchPlan& plan,
                         BenchWindow& window, ServerWatch& servers, BenchRecord& record) {
     MemoryGuard memory(context, plan, window);
-    auto service = open(settings, servers, memory);
+    auto service = open(context, settings, plan, window, servers, memory);
     if (!service) {
         // All processes have the same options, so only one says what is wrong with them.
         const bool is_usage = exit_code_for(service.error().code()) == kUsage;
@@ -203,7 +204,7 @@ int run_renewed_plan(const Context& context, const Settings& settings, const Ben
     RenewReport report;
     {
         MemoryGuard memory(context, plan, window);
-        auto service = open(settings, servers, memory);
+        auto service = open(context, settings, plan, window, servers, memory);
         if (!service) return context.fail("bench", service.error());
         report = run_renewed(*service, plan, window, errors, memory);
     }
@@ -290,6 +291,7 @@ constexpr const char* kBenchFooter =
     "By default, one thread acquires and releases a new name in each cycle. Each name leaves a\n"
     "fencing counter on the servers for a few minutes.\n"
     "The names begin with bench:. If your user may lock only orders:*, add --prefix orders:\n"
+    "The run begins when no server is in quarantine, which can take more than a minute.\n"
     "An outage does not end the run: it shows when locks were unavailable, and the recovery.\n"
     "Prints text. --json prints all numbers and the conditions of the run as one JSON object,\n"
     "which `quorumlock bench compare` reads.\n"

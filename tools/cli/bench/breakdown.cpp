@@ -37,7 +37,7 @@ std::string figures_of(const ServerRecord& server) {
     // A cluster is named after the first member in its URI, which may not be the slow one.
     if (!server.shards.empty()) return count_text(server.shards.size(), "shard") + " in use";
     const LatencyHistogram latency = server.answers.total();
-    if (latency.count() == 0) return "no answers";
+    if (latency.count() == 0) return "not measured";
     return "p50 " + latency_text(latency.quantile(0.5)) + ", p99 " +
            latency_text(latency.quantile(0.99)) + ", max " + latency_text(latency.max());
 }

@@ -22,8 +22,8 @@ class Progress {
             std::unique_lock guard(mutex_);
             while (!wake_.wait_for(guard, stop, std::chrono::milliseconds(500),
                                    [&stop] { return stop.stop_requested(); })) {
-                std::fprintf(stderr, "\r%llu %s", static_cast<unsigned long long>(count.load()),
-                             what);
+                std::fprintf(stderr, "\r%llu %s\033[K",
+                             static_cast<unsigned long long>(count.load()), what);
             }
             std::fputs("\r\033[K", stderr);
         });

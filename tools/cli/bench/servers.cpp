@@ -32,14 +32,16 @@ std::uint64_t shards_of(const nodes::NodeStatus& cluster) {
 /// answered it or its connection has ended.
 class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEvents {
   public:
-    TimedNode(std::unique_ptr<nodes::Node> node, env::Env& env, const ServerWatch& watch,
+    TimedNode(std::unique_ptr<nodes::Node> node, env::Env& env, ServerWatch& watch,
               ServerRecord& record)
         : node_(std::move(node)),
           env_(env),
           to_boot_clock_(clock_offset(env)),
           watch_(watch),
           record_(record),
-          log_(record, watch.counted, watch.pauses) {}
+          log_(record, watch.counted, watch.pauses) {
+        ++watch_.connecting;
+    }
 
     nodes::Ticket ask(const nodes::Ask& ask, nodes::AnswerEvents& to, std::uint32_t tag) override {
         if (free_ == nullptr) return ask_with_more_room(ask, to, tag);
@@ -187,6 +189,8 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
 
     void read_state() {
         const nodes::NodeStatus status = node_->status();
+        const bool is_connecting = !node_->settled() || status.on_probation;
+        watch_.connecting += int{is_connecting} - int{std::exchange(is_connecting_, is_connecting)};
         if (status.round_trip && !std::exchange(knows_distance_, true))
             log_.on_round_trip(status.round_trip->count());
         if (status.ready && status.kind == "cluster")
@@ -232,7 +236,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     const std::unique_ptr<nodes::Node> node_;
     env::Env& env_;
     const std::int64_t to_boot_clock_;
-    const ServerWatch& watch_;
+    ServerWatch& watch_;
     ServerRecord& record_;
     ServerLog log_;
     const nodes::ClusterNode* cluster_ = nullptr;
@@ -243,6 +247,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     Question* free_ = nullptr;
     std::int64_t renewal_ttl_ = 0;
     bool knows_distance_ = false;
+    bool is_connecting_ = true;
 };
 
 std::unique_ptr<nodes::Node> ServerWatch::watch(std::unique_ptr<nodes::Node> node, env::Env& env) {

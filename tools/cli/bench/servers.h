@@ -3,6 +3,7 @@
 // then. It also follows the state of each node.
 #pragma once
 
+#include <atomic>
 #include <cstdint>
 #include <memory>
 #include <vector>
@@ -36,6 +37,8 @@ class ServerWatch {
     std::int64_t warmup_began = kNeverYet;
     /// One for each node, in order.
     std::vector<std::unique_ptr<ServerRecord>> records;
+    /// The nodes that have not finished their first attempt to connect, or are on probation.
+    std::atomic<int> connecting{0};
     CountedTime counted;
     PauseLog pauses;
 
