@@ -8,6 +8,7 @@ import re
 import signal
 import subprocess
 import time
+import types
 
 import pytest
 from bench_faults import bench_during, distant
@@ -43,6 +44,27 @@ def test_a_frozen_majority_is_an_outage(three):
     run = bench_during(three, ["--rate", "50"], lambda _: freeze(three[1:], 1.5))
     assert run["headline"].startswith("Locks were unavailable")
     assert run["unavailable_seconds"] > 1
+
+
+@pytest.mark.parametrize("gap", [0.1, 1.2])
+def test_an_outage_has_its_true_length_beside_a_distant_server(three: Servers, gap: float) -> None:
+    """After the first freeze, the only worker waits 1.5 s for the distant server, and asks the second one nothing."""
+    lengths = []
+
+    def freeze_two(_: object) -> None:
+        three[0].freeze()
+        time.sleep(gap)
+        three[1].freeze()
+        began = time.monotonic()
+        time.sleep(3)
+        lengths.append(time.monotonic() - began)
+        for server in three[:2]:
+            server.resume()
+
+    with distant(three[2], 1.5) as far:
+        nodes = types.SimpleNamespace(nodes=f"{three[0].uri},{three[1].uri},{far}")
+        run = bench_during(nodes, ["--pause", "3ms", "--restart-guard", "off"], freeze_two, watched=three[2])
+    assert run["unavailable_seconds"] == pytest.approx(lengths[0], abs=0.4 + run["client_pauses"]["max_us"] / 1e6), run["outages"]
 
 
 @pytest.mark.parametrize(("count", "frozen", "kind"), [(3, slice(2, 3), "server_stalled"), (1, slice(1), "all_stalled")])

@@ -555,6 +555,13 @@ TEST_F(BenchServerLog, a_silence_begins_with_its_request) {
     EXPECT_EQ(record_.unanswered, 1);
 }
 
+TEST_F(BenchServerLog, a_silence_begins_with_a_probe_that_has_no_reply) {
+    grant(100, 101);
+    log_.on_ask(ms(1000), ms(700));
+    log_.on_answer(ms(1000), ms(3000), NodeStep::acquire, NodeVote::granted, nullptr);
+    EXPECT_THAT(outages(), ElementsAre(300, 3000));
+}
+
 TEST_F(BenchServerLog, an_outage_ends_with_an_answer_and_not_with_a_handshake) {
     reconnect_after(1000);
     reconnect_after(2500);
@@ -750,6 +757,14 @@ TEST_F(BenchServerLog, a_server_beyond_the_timeout_is_not_down) {
     time_out(200, 350);
     EXPECT_THAT(record_.absences, IsEmpty());
     EXPECT_THAT(record_.causes.at(0).cause.text, HasSubstr("--node-timeout"));
+}
+
+TEST_F(BenchServerLog, distance_excuses_a_second_round_trip_but_not_a_freeze) {
+    log_.on_round_trip(ms(700));
+    grant(700, 2100);
+    grant(2100, 2800);
+    grant(2800, 5300);
+    EXPECT_THAT(outages(), ElementsAre(2800, 5300));
 }
 
 TEST_F(BenchServerLog, a_full_backlog_or_a_slow_first_handshake_is_no_absence) {

@@ -266,7 +266,9 @@ void ServerLog::keep(Absence absence, std::int64_t relapse) {
         const std::int64_t length = absence.until - absence.from;
         const std::int64_t paused = pauses_.at_ends(absence.from, absence.until);
         const std::int64_t distance = std::max(trip_before_, farthest_shard_);
-        const bool only_distant = !much_more(length - paused, distance, kWorthSaying);
+        // A step may take two round trips. A multiple alone would hide seconds on a long route.
+        const bool only_distant = !much_more(length - paused, distance, kWorthSaying) &&
+                                  length - paused < 2 * distance + kLongSilence;
         if (only_distant || mostly_paused(length, paused)) return;
     }
     votes_ = 0;

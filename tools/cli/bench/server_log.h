@@ -1,6 +1,7 @@
 // Writes the record of one server: how long its replies took, and when it could not vote.
 #pragma once
 
+#include <algorithm>
 #include <atomic>
 #include <cstdint>
 #include <map>
@@ -30,8 +31,9 @@ class ServerLog {
     ServerLog(ServerRecord& record, const CountedTime& counted, const PauseLog& pauses)
         : record_(record), counted_(counted), pauses_(pauses) {}
 
-    void on_ask(std::int64_t now) noexcept {
-        if (owed_++ == 0) quiet_since_ = now;
+    /// `probed`: for how long the server's reply to a probe has been overdue.
+    void on_ask(std::int64_t now, std::int64_t probed = 0) noexcept {
+        if (owed_++ == 0) quiet_since_ = std::min(std::max(quiet_since_, now - probed), now);
     }
     /// The node has answered a request. `cause` may be null.
     void on_answer(std::int64_t asked, std::int64_t now, NodeStep step, NodeVote vote,

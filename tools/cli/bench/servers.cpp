@@ -39,7 +39,8 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
           to_boot_clock_(clock_offset(env)),
           watch_(watch),
           record_(record),
-          log_(record, watch.counted, watch.pauses) {
+          log_(record, watch.counted, watch.pauses),
+          probe_(*node_, env, watch.probes_) {
         ++watch_.connecting;
     }
 
@@ -55,7 +56,8 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
             renewal_ttl_ = ask.ttl.count();
             question.lock = std::hash<std::string_view>{}(ask.resource);
         }
-        log_.on_ask(question.asked);
+        log_.on_ask(question.asked, probe_.overdue_for());
+        probe_.on_request();
         if (question.shard != nullptr) question.shard->on_ask(question.asked);
         return reinterpret_cast<std::uintptr_t>(&question);
     }
@@ -94,6 +96,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     }
     std::size_t pending_undos() const noexcept override { return node_->pending_undos(); }
     void close() override {
+        probe_.stop();
         log_.finish(now());
         for (Shard& shard : shards_) {
             shard.log.finish(now());
@@ -101,7 +104,11 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         }
         node_->close();
     }
-    nodes::NodeStatus status() const override { return node_->status(); }
+    nodes::NodeStatus status() const override {
+        nodes::NodeStatus status = node_->status();
+        if (status.commands) *status.commands -= std::min(*status.commands, probe_.sent());
+        return status;
+    }
     const std::string& label() const noexcept override { return node_->label(); }
 
   private:
@@ -115,6 +122,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
                                      answer.cause);
             if (shard != nullptr)
                 shard->on_answer(asked, node.now(), step, answer.vote, answer.cause);
+            node.probe_.on_request_ended(node.now() - asked);
             node.log_.on_answer(std::exchange(asked, kNeverYet), node.now(), step, answer.vote,
                                 answer.cause);
             to->on_answer(tag, answer);
@@ -191,14 +199,18 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
         const nodes::NodeStatus status = node_->status();
         const bool is_connecting = !node_->settled() || status.on_probation;
         watch_.connecting += int{is_connecting} - int{std::exchange(is_connecting_, is_connecting)};
-        if (status.round_trip && !std::exchange(knows_distance_, true))
+        if (status.round_trip && !std::exchange(knows_distance_, true)) {
             log_.on_round_trip(status.round_trip->count());
+            probe_.on_round_trip(status.round_trip->count());
+        }
         if (status.ready && status.kind == "cluster")
             log_.on_cluster(status.round_trip.value_or(Nanos{0}).count(), shards_of(status));
         std::int64_t oldest = kNeverYet;
         for (const Question& question : questions_) oldest = std::min(oldest, question.asked);
         log_.on_state(now(), node_->ready(), node_->settled(), status.cause, oldest);
         cluster_ = cluster_in(*node_);
+        // A probe would reach only one shard, which the run may not even use.
+        if (cluster_ != nullptr) probe_.stop();
         for (Shard& shard : shards_) {
             if (shard.primary == nullptr) continue;
             read_state(*shard.primary, shard.log);
@@ -230,6 +242,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
             log_.on_renewal(question.lock, question.asked, now(), renewal_ttl_, NodeVote::unknown,
                             &timeout_cause());
         if (question.shard != nullptr) question.shard->on_timeout(question.asked, now());
+        probe_.on_request_ended(now() - question.asked);
         log_.on_timeout(std::exchange(question.asked, kNeverYet), now());
     }
 
@@ -239,6 +252,7 @@ class ServerWatch::TimedNode final : public nodes::Node, private nodes::NodeEven
     ServerWatch& watch_;
     ServerRecord& record_;
     ServerLog log_;
+    Probe probe_;
     const nodes::ClusterNode* cluster_ = nullptr;
     std::deque<Shard> shards_;
     nodes::NodeEvents* events_ = nullptr;

@@ -11,6 +11,7 @@
 #include <quorumlock/node.h>
 
 #include "lib/env/env.h"
+#include "tools/cli/bench/probe.h"
 #include "tools/cli/bench/server_log.h"
 
 namespace quorumlock::cli {
@@ -44,6 +45,8 @@ class ServerWatch {
 
   private:
     class TimedNode;
+
+    Probe::Group probes_;
 };
 
 }  // namespace quorumlock::cli
