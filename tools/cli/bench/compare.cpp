@@ -25,6 +25,8 @@ constexpr std::size_t kParts = 5;
 constexpr std::size_t kFewestSlices = 10;
 constexpr std::size_t kMostSlices = 1000;
 
+constexpr const char* kDecidingMeasure = "acquire, p99";
+
 struct Measure {
     const char* what;
     std::vector<LatencyHistogram> SavedRun::*slices;
@@ -32,7 +34,7 @@ struct Measure {
 };
 constexpr Measure kMeasures[] = {
     {"cycles a second", &SavedRun::succeeded, 0},  {"acquire, p50", &SavedRun::acquire, 0.5},
-    {"acquire, p90", &SavedRun::acquire, 0.9},     {"acquire, p99", &SavedRun::acquire, 0.99},
+    {"acquire, p90", &SavedRun::acquire, 0.9},     {kDecidingMeasure, &SavedRun::acquire, 0.99},
     {"acquire, p99.9", &SavedRun::acquire, 0.999}, {"release, p50", &SavedRun::release, 0.5},
     {"release, p99", &SavedRun::release, 0.99}};
 constexpr Measure kRoleMeasures[] = {{"cycles a second", &SavedRun::succeeded, 0},
@@ -63,14 +65,15 @@ LatencyHistogram* slice_at(std::vector<LatencyHistogram>& slices, const ordered_
                                                       : nullptr;
 }
 
+/// Adds to `rest` what ended after the whole slices.
 std::vector<LatencyHistogram> read_slices(const ordered_json& series, double length,
-                                          std::size_t count, LatencyHistogram* all) {
+                                          std::size_t count, LatencyHistogram& rest) {
     std::vector<LatencyHistogram> slices(count);
     for (const ordered_json& row : series.at("slices")) {
         auto read = LatencyHistogram::from_hdr_text(row.at(5).get<std::string>());
         if (!read) throw std::invalid_argument("slices");
-        if (all != nullptr) all->merge(*read);
-        if (auto* slice = slice_at(slices, row.at(0), length)) *slice = std::move(*read);
+        LatencyHistogram* const slice = slice_at(slices, row.at(0), length);
+        (slice != nullptr ? *slice : rest).merge(*read);
     }
     return slices;
 }
@@ -104,7 +107,10 @@ void read_outcomes(const ordered_json& document, SavedRun& run) {
         if (!verdict.empty())
             run.flagged_servers.push_back(one_line(server.value("node", "") + " " + verdict));
     }
-    if (!document.contains("outcomes")) return;
+    if (!document.contains("outcomes")) {
+        run.succeeded = run.acquire;
+        return;
+    }
     run.succeeded.resize(run.acquire.size());
     for (const ordered_json& row : document["outcomes"]) {
         const auto count = static_cast<std::uint64_t>(amount(row.at(1)));
@@ -115,9 +121,13 @@ void read_outcomes(const ordered_json& document, SavedRun& run) {
 
 /// `document` is a run or one of its roles, with `count` whole slices.
 void read_cycles(const ordered_json& document, std::size_t count, SavedRun& run) {
-    run.acquire = read_slices(document.at("acquire"), run.slice_seconds, count, &run.all_acquires);
-    run.release = read_slices(document.at("release"), run.slice_seconds, count, nullptr);
-    read_outcomes(document, run);
+    LatencyHistogram last_acquires, last_releases;
+    run.acquire = read_slices(document.at("acquire"), run.slice_seconds, count, last_acquires);
+    run.release = read_slices(document.at("release"), run.slice_seconds, count, last_releases);
+    read_outcomes(document, run);  // Rates need slices of equal length.
+    run.acquire.back().merge(last_acquires);
+    run.release.back().merge(last_releases);
+    for (const LatencyHistogram& slice : run.acquire) run.all_acquires.merge(slice);
 }
 
 std::vector<Difference> compare_measures(const SavedRun& before, const SavedRun& after,
@@ -196,6 +206,13 @@ std::vector<Difference> compare_runs(const SavedRun& before, const SavedRun& aft
         }
     }
     return differences;
+}
+
+bool certainly_beats(const SavedRun& run, const SavedRun& other, double threshold) {
+    return std::ranges::all_of(compare_runs(other, run), [threshold](const Difference& each) {
+        return each.what == kDecidingMeasure ? each.most < -threshold
+                                             : each.slower_by_at_least() <= threshold;
+    });
 }
 
 }  // namespace quorumlock::cli

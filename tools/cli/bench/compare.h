@@ -24,11 +24,13 @@ class Context;
 /// A run that was saved with `bench --json`.
 struct SavedRun {
     double slice_seconds = 0;
-    /// The latencies of what ended in each slice of the run, in order.
+    /// The latencies of what ended in each slice of the run, in order. The last one includes the
+    /// rest of the run, so that the percentiles are those of the whole run.
     std::vector<LatencyHistogram> acquire, release;
-    /// Only their counts matter: the successful cycles of each slice. Empty: those of `acquire`.
+    /// Only their counts matter: the successful cycles of each whole slice. Empty: those of
+    /// `acquire`.
     std::vector<LatencyHistogram> succeeded{};
-    LatencyHistogram all_acquires{};  ///< Including the last, shorter slice.
+    LatencyHistogram all_acquires{};
     double throughput = 0;
     std::uint64_t errors = 0;
     std::optional<double> unavailable_seconds{};     ///< Versions before 0.7.0 don't record it.
@@ -57,6 +59,9 @@ struct Difference {
     double slower_by_at_least() const noexcept { return is_rate ? -most : least; }
 };
 std::vector<Difference> compare_runs(const SavedRun& before, const SavedRun& after);
+/// Returns true if the p99 of `run`'s acquires is certainly lower than `other`'s by more than the
+/// fraction `threshold`, and nothing is certainly slower by more than that.
+bool certainly_beats(const SavedRun& run, const SavedRun& other, double threshold);
 
 /// Adds the verb below `bench`.
 void add_bench_compare(CLI::App& bench, Context& context);

@@ -164,8 +164,9 @@ Judgement judge(const RunFile& before, const RunFile& after, double percent,
 }
 
 ordered_json overview_json(const RunFile& file) {
+    // Not rounded, or the report would round them twice, and its rows of differences only once.
     const auto us = [&](double share) {
-        return std::round(static_cast<double>(file.run.all_acquires.quantile(share)) / 100) / 10;
+        return static_cast<double>(file.run.all_acquires.quantile(share)) / 1e3;
     };
     ordered_json object{{"file", file.path},
                         {"setup", setup_summary(file.document)},
@@ -194,12 +195,24 @@ std::string overview_text(const std::vector<RunFile>& files) {
     return table_text(rows) + "\n" + setups;
 }
 
+/// The run that certainly beats each of the others, or null.
+const RunFile* winner_of(const std::vector<RunFile>& files, double threshold) {
+    const RunFile& best = *std::ranges::min_element(
+        files, {}, [](const RunFile& file) { return file.run.all_acquires.quantile(0.99); });
+    const bool wins = std::ranges::all_of(files, [&](const RunFile& other) {
+        return &other == &best || certainly_beats(best.run, other.run, threshold);
+    });
+    return wins ? &best : nullptr;
+}
+
 /// `result` has a run for each file.
 bool write_comparison(const std::string& path, ordered_json result,
-                      const std::vector<RunFile>& files) {
+                      const std::vector<RunFile>& files, double threshold) {
+    const RunFile* const winner = winner_of(files, threshold);
     for (std::size_t i = 0; i < files.size(); ++i) {
         ordered_json& run = result["runs"][i];
         run["curve"] = percentile_curve(files[i].run.all_acquires);
+        run["wins"] = &files[i] == winner;
         run["sweep"] = files[i].run.sweep;
         const std::vector<SavedRun>& roles = files[i].run.roles;
         if (roles.size() == kBenchRoles.size()) {
@@ -253,7 +266,7 @@ int run_compare(const Context& context, CompareFlags flags) {
     if (!(context.json ? print_json(result) : print_text(text))) {
         return context.not_written(kCompare);
     }
-    if (!flags.html.empty() && !write_comparison(flags.html, result, files)) {
+    if (!flags.html.empty() && !write_comparison(flags.html, result, files, *threshold / 100)) {
         return context.not_written(kCompare, "--html: " + shown(flags.html) + " cannot be written");
     }
     return result["slower"] == true || result["failed"] == true ? 1 : kOk;
