@@ -62,8 +62,7 @@ TEST(ResultAsExpected, keeps_a_nested_error_as_its_value) {
     const Result<Expected<int>> standard = Expected<int>(std::unexpect, busy_error());
     EXPECT_EQ(standard.value().error(), busy_error());
     Result<std::any> anything = busy_error();
-    const Result<std::any> copy = anything;
-    EXPECT_FALSE(copy.has_value());
+    EXPECT_FALSE(Result<std::any>(anything).has_value());
 }
 
 TEST(ResultAsExpected, converts_to_expected) {

@@ -70,6 +70,7 @@ TEST_F(SyncWait, the_tasks_of_several_threads_work_at_the_same_time) {
         if (is_at_home) all_working.wait();
     };
     std::vector<std::jthread> threads;
+    threads.reserve(kThreads);
     for (int i = 0; i < kThreads; ++i) threads.emplace_back([&, i] { sync_wait(work(i)); });
 }
 

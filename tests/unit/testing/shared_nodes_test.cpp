@@ -88,9 +88,9 @@ TEST_F(SharedNodes, a_notification_reaches_every_service) {
 
 TEST(SharedNodesInRealTime, services_with_their_own_threads_exclude_each_other) {
     const ScriptedNodes nodes(1);
-    std::vector<std::jthread> processes;
-    for (int i = 0; i < 3; ++i) {
-        processes.emplace_back([&] {
+    std::vector<std::jthread> processes(3);
+    for (std::jthread& process : processes) {
+        process = std::jthread([&] {
             const ServiceOptions options{.node_timeout = 20s, .nodes = nodes.factories()};
             LockService locks = LockService::open(std::vector<std::string>{}, options).value();
             for (int round = 0; round < 100; ++round)
