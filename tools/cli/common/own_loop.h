@@ -23,6 +23,11 @@ class OwnLoop final : private env::UvEnv::TurnEvents {
         while (!ended_) env_->turn(true);
     }
     void end() noexcept { ended_ = true; }
+    /// Like run(), after an earlier end().
+    void run_again() {
+        ended_ = false;
+        run();
+    }
 
   private:
     void before_wait() override {}

@@ -19,52 +19,92 @@
 #include "tools/cli/common/own_loop.h"
 #include "tools/cli/common/table.h"
 #include "tools/cli/locks/held_locks.h"
-#include "tools/cli/servers/lock_searches.h"
+#include "tools/cli/servers/lock_reading.h"
 
 namespace quorumlock::cli {
+
+/// Reads from all nodes on connections of its own.
+class DetailsReader {
+  public:
+    DetailsReader(const Context& context, nodes::WantedLock wanted) : wanted_(std::move(wanted)) {
+        Context quiet = context;  // The warnings about the settings were shown already.
+        quiet.print_error = [](const std::string&) {};
+        const auto settings = quiet.settings();
+        if (!settings || !loop_.open()) return;
+        options_.time_limit = settings->service.connect_timeout;
+        options_.client_name = settings->service.client_name;
+        options_.prefix = settings->service.prefix;
+        options_.nodes = settings->nodes.size();
+        options_.as_client = true;
+        readings_.emplace(settings->nodes, wanted_, options_, found_, loop_.env());
+    }
+
+    /// `is_enough` may depend on another thread, so it is polled.
+    void read_until(std::function<bool()> is_enough) {
+        if (count() == 0 || is_enough()) return;
+        is_enough_ = std::move(is_enough);
+        loop_.env().arm(timer_, loop_.env().now());
+        loop_.run_again();
+    }
+
+    /// Since the first node had all of its replies.
+    Nanos age() { return first_done_ ? loop_.env().now() - *first_done_ : Nanos{0}; }
+
+    void fill_in(const Inspection& seen, const std::string& token, LockDetails& details) {
+        if (count() != seen.nodes.size()) return;
+        // A server that did not answer would cost the time limit again.
+        read_until([&] {
+            for (std::size_t i = 0; i < count(); ++i) {
+                if (seen.nodes[i].answered && !readings_->done(i)) return false;
+            }
+            return true;
+        });
+        const Nanos wall = loop_.env().wall_now();
+        const std::string& name = wanted_.name;
+        details.waiters =
+            waiters_of(found_, seen.slots_in_use ? detail::slot_name(name, 0) : name, wall);
+        for (HeldLock& lock : held_locks(found_, loop_.env().now(), wall, {.minorities = true})) {
+            if (seen.slots_in_use) {
+                if (!lock.held || lock.name == name) continue;
+                const auto slot = parse_number<int>(lock.name.substr(lock.name.rfind(':') + 1));
+                details.slots[slot.value_or(0)] = lock.holders.front();
+            } else if (lock.name != name) {
+                continue;
+            } else if (lock.readers > 0) {
+                if (lock.seen.holder == token || (lock.held && token == seen.holder))
+                    details.readers = std::move(lock.holders);
+            } else if (!lock.shared && lock.seen.holder == token) {
+                details.holder = std::move(lock.holders.front());
+            }
+        }
+    }
+
+  private:
+    /// 0 if the nodes cannot be read.
+    std::size_t count() const noexcept { return readings_ ? readings_->size() : 0; }
+
+    void poll() {
+        const Instant now = loop_.env().now();
+        for (std::size_t i = 0; i < count() && !first_done_; ++i) {
+            if (readings_->done(i)) first_done_ = now;
+        }
+        if (is_enough_()) return loop_.end();
+        loop_.env().arm(timer_, now + std::chrono::milliseconds(1));
+    }
+
+    const nodes::WantedLock wanted_;
+    nodes::LockSearchOptions options_;
+    nodes::FoundLocks found_;
+    OwnLoop loop_;
+    std::optional<nodes::LockReadings> readings_;
+    std::function<bool()> is_enough_;
+    std::optional<Instant> first_done_;
+    env::TimerOf<&DetailsReader::poll> timer_{*this};
+};
+
 namespace {
 
 using nlohmann::ordered_json;
-
-/// `names`: the lock, or all slots.
-void read_from_servers(Settings settings, const Inspection& seen, std::vector<std::string> names,
-                       const std::string& token, LockDetails& details) {
-    // A server that did not answer would cost the time limit again.
-    std::vector<std::string> uris;
-    for (std::size_t i = 0; i < std::min(seen.nodes.size(), settings.nodes.size()); ++i) {
-        if (seen.nodes[i].answered) uris.push_back(std::move(settings.nodes[i]));
-    }
-    OwnLoop loop;
-    if (uris.empty() || !loop.open()) return;
-    const std::string first = names.front();
-    nodes::LockSearchOptions options;
-    options.time_limit = settings.service.connect_timeout;
-    options.client_name = settings.service.client_name;
-    options.prefix = settings.service.prefix;
-    options.sets = true;
-    options.names = std::move(names);
-    nodes::FoundLocks found;
-    LockSearches searches(std::move(options), found, [&loop] { loop.end(); });
-    if (!searches.start(uris, loop.env())) return;
-    loop.run();
-    for (auto& [name, lock] : found.by_name) lock.keys.resize(seen.nodes.size());
-    for (auto& [name, set] : found.sets) set.copies.resize(seen.nodes.size());
-
-    const Nanos wall = loop.env().wall_now();
-    details.waiters = waiters_of(found, first, wall);
-    for (HeldLock& lock : held_locks(found, loop.env().event_now(), wall, {.minorities = true})) {
-        if (seen.slots_in_use) {
-            if (!lock.held) continue;
-            const auto slot = parse_number<int>(lock.name.substr(lock.name.rfind(':') + 1));
-            details.slots[slot.value_or(0)] = lock.holders.front();
-        } else if (lock.readers > 0) {
-            if (lock.seen.holder == token || (lock.held && token == seen.holder))
-                details.readers = std::move(lock.holders);
-        } else if (!lock.shared && lock.seen.holder == token) {
-            details.holder = std::move(lock.holders.front());
-        }
-    }
-}
 
 /// For nodes that only the service can ask, and for a lock that was released meanwhile.
 std::optional<LockHolder> inspected_holder(const Inspection& seen) {
@@ -149,27 +189,53 @@ Nanos time_to_names(const LockDetails& details) {
     return longest;
 }
 
+bool has_details(const Inspection& seen) {
+    return (seen.waiting > 0 || seen.slots_in_use > 0 || seen.votes > 0) && seen.check();
+}
+
+/// Adds what only the inspection knows. That may be the name of a holder that had none yet when the
+/// details were read.
+LockDetails completed(LockDetails details, const Inspection& seen, const std::string& token) {
+    if (!details.waiters && seen.waiting == 0) details.waiters.emplace();
+    const bool lacks_holder = !details.holder || (details.holder->who.empty() && seen.held_for);
+    if (lacks_holder && details.readers.empty() && token == seen.holder)
+        details.holder = inspected_holder(seen);
+    return details;
+}
+
 }  // namespace
 
 LockDetails read_details(const Context& context, const std::string& resource,
                          const Inspection& seen, int slots, const std::string& token) {
     LockDetails details;
-    if ((seen.waiting > 0 || seen.slots_in_use > 0 || seen.votes > 0) && seen.check()) {
-        std::vector<std::string> names;
-        for (int slot = 0; seen.slots_in_use && slot < slots; ++slot) {
-            names.push_back(detail::slot_name(resource, slot));
-        }
-        if (names.empty()) names.push_back(resource);
-        Context quiet = context;  // The warnings about the settings were shown already.
-        quiet.print_error = [](const std::string&) {};
-        if (auto settings = quiet.settings()) {
-            read_from_servers(*std::move(settings), seen, std::move(names), token, details);
-        }
+    if (has_details(seen)) {
+        const bool is_lock = !seen.slots_in_use;
+        DetailsReader(context, {resource, is_lock, is_lock ? 0 : slots})
+            .fill_in(seen, token, details);
     }
-    if (!details.waiters && seen.waiting == 0) details.waiters.emplace();
-    if (!details.holder && details.readers.empty() && token == seen.holder)
-        details.holder = inspected_holder(seen);
-    return details;
+    return completed(std::move(details), seen, token);
+}
+
+EarlyDetails::EarlyDetails(const Context& context, const std::string& resource, int slots)
+    : context_(context),
+      resource_(resource),
+      slots_(slots > 0 ? slots : detail::kMaxSlots),
+      reader_(std::make_unique<DetailsReader>(context,
+                                              nodes::WantedLock{resource, slots == 0, slots_})) {}
+
+EarlyDetails::~EarlyDetails() = default;
+
+void EarlyDetails::read_until(const std::function<bool()>& is_inspected) {
+    reader_->read_until(is_inspected);
+}
+
+LockDetails EarlyDetails::finish(const Inspection& seen) {
+    // The inspection may have waited for a silent server, or for a new one.
+    if (reader_->age() > std::chrono::seconds(1))
+        return read_details(context_, resource_, seen, slots_, seen.holder);
+    LockDetails details;
+    if (has_details(seen)) reader_->fill_in(seen, seen.holder, details);
+    return completed(std::move(details), seen, seen.holder);
 }
 
 void await_names(const Context& context, const std::string& resource, const Inspection& seen,

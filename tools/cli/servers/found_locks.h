@@ -25,11 +25,9 @@ struct LockSearchOptions {
     bool old_locks = false;
     /// Go on for ever: take little of the server's time, and reconnect after a failure.
     bool live = false;
-    std::string prefix{};  ///< ServiceOptions::prefix. Patterns and found names are without it.
-    bool sets = false;     ///< Also read the waiters and readers of the locks.
-    /// Read only these locks, without a search, and with the permissions of a client. The waiters
-    /// of the first are read even if it is free.
-    std::vector<std::string> names{};
+    std::string prefix{};    ///< ServiceOptions::prefix. Patterns and found names are without it.
+    bool sets = false;       ///< Also read the waiters and readers of the locks.
+    bool as_client = false;  ///< Use only the commands that a client's user is sure to have.
 };
 
 /// What one server stores under the name of a lock.

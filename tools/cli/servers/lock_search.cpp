@@ -90,6 +90,32 @@ std::vector<std::string> names_of_counter(std::string_view key) {
     return names;
 }
 
+void ask_for_key(RedisQuestions& questions, const LockSearchOptions& options,
+                 const std::string& name) {
+    const std::string key = options.prefix + name;
+    ask_for_text(questions, options, key, "299");
+    questions.ask({"PTTL", key});
+    ask_for_text(questions, options, options.prefix + counter_key(key), "15");
+}
+
+void take_key_reply(std::size_t index, const resp::Value& reply, Instant now, LockKey& key) {
+    switch (index) {
+        case 0:
+            if (key.value != reply.text) key.beside.clear();
+            key.value = is_lock(reply.text) ? reply.text : std::string_view();
+            break;
+        case 1:
+            key.end.reset();
+            if (reply.integer == -2) key.value.clear();  // It has just expired.
+            if (reply.integer >= 0)
+                key.end = now + clamped<std::chrono::milliseconds>(reply.integer);
+            break;
+        default:
+            key.counter = 0;
+            std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), key.counter);
+    }
+}
+
 LockSearch::LockSearch(NodeUri uri, std::size_t node, const LockSearchOptions& options,
                        FoundLocks& found, env::Env& env, Events& events)
     : node_(node),
@@ -100,8 +126,6 @@ LockSearch::LockSearch(NodeUri uri, std::size_t node, const LockSearchOptions& o
       questions_(std::move(uri), options.time_limit, env, *this) {}
 
 void LockSearch::find_names() {
-    for (const std::string& name : options_.names) found_.by_name[name].keys.resize(options_.nodes);
-    if (!options_.names.empty()) return;
     const Instant now = env_.event_now();
     if (finding() || now - find_ended_ < find_ended_ - find_began_) return;
     find_began_ = now;
@@ -195,8 +219,7 @@ bool LockSearch::read_candidates() {
 }
 
 void LockSearch::want_sets(const std::string& name, const LockKey& key) {
-    const bool is_first = !options_.names.empty() && name == options_.names.front();
-    if (!options_.sets || (key.value.empty() && !is_first)) return;
+    if (!options_.sets || key.value.empty()) return;
     sets_.want({SetKind::line, name});
     if (const std::string stem = stem_of_slot(name); !stem.empty()) {
         sets_.want({SetKind::slots_line, stem});
@@ -220,10 +243,7 @@ void LockSearch::ask_keys() {
     auto at = found_.by_name.upper_bound(last_read_);
     for (; at != found_.by_name.end() && names_.size() < kNamesInBatch; ++at) {
         names_.push_back(at->first);
-        const std::string key = options_.prefix + at->first;
-        ask_for_text(questions_, options_, key, "299");
-        questions_.ask({"PTTL", key});
-        ask_for_text(questions_, options_, options_.prefix + counter_key(key), "15");
+        ask_for_key(questions_, options_, at->first);
     }
     if (names_.empty()) {
         reading_ = false;
@@ -244,9 +264,7 @@ void LockSearch::on_answer(std::size_t index, const resp::Value& reply) {
     if (reply.type == resp::Type::error) {
         const ServerError what = classify(reply.text).what;
         const bool is_guess = batch_ == Batch::trial && trying_[index].may_be_denied;
-        // A client without fencing tokens may not read the counter.
-        const bool is_optional = !options_.names.empty() && batch_ == Batch::keys && index % 3 == 2;
-        if ((is_guess || is_optional) && denied_by(reply.text) == Denied::key) return;
+        if (is_guess && denied_by(reply.text) == Denied::key) return;
         // The search of another primary has this key.
         if (questions_.uri().in_cluster && what == ServerError::moved) return;
         // It is not a string, or it has moved to another member of a cluster.
@@ -285,29 +303,15 @@ void LockSearch::take_names(const resp::Value& reply) {
     }
 }
 
-/// Each name has three replies.
 void LockSearch::take_key(std::size_t index, const resp::Value& reply) {
-    const auto found = found_.by_name.find(names_[index / 3]);
+    const auto found = found_.by_name.find(names_[index / kKeyReplies]);
     if (found == found_.by_name.end()) return;  // Forgotten meanwhile.
     LockKey& key = found->second.keys[node_];
     const Instant now = env_.event_now();
-    switch (index % 3) {
-        case 0:
-            if (key.value != reply.text) key.beside.clear();
-            key.value = is_lock(reply.text) ? reply.text : std::string_view();
-            if (!key.value.empty()) found->second.seen = now;
-            want_sets(found->first, key);
-            break;
-        case 1:
-            key.end.reset();
-            if (reply.integer == -2) key.value.clear();  // It has just expired.
-            if (reply.integer >= 0)
-                key.end = now + clamped<std::chrono::milliseconds>(reply.integer);
-            break;
-        default:
-            key.counter = 0;
-            std::from_chars(reply.text.data(), reply.text.data() + reply.text.size(), key.counter);
-    }
+    take_key_reply(index % kKeyReplies, reply, now, key);
+    if (index % kKeyReplies != 0) return;
+    if (!key.value.empty()) found->second.seen = now;
+    want_sets(found->first, key);
 }
 
 void LockSearch::refuse(const resp::Value& reply) {

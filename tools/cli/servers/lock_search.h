@@ -24,6 +24,13 @@ namespace quorumlock::nodes {
 /// counter.
 std::vector<std::string> names_of_counter(std::string_view key);
 
+inline constexpr std::size_t kKeyReplies = 3;
+/// Asks for the value, the TTL and the counter of a lock.
+void ask_for_key(RedisQuestions& questions, const LockSearchOptions& options,
+                 const std::string& name);
+/// Stores one of the replies to that. `index` is below kKeyReplies.
+void take_key_reply(std::size_t index, const resp::Value& reply, Instant now, LockKey& key);
+
 class LockSearch final : private QuestionEvents {
   public:
     class Events {

@@ -71,6 +71,8 @@ class RedisQuestions final : private SessionEvents,
     void ask_for_keys(std::initializer_list<std::string_view> words);
     /// Sends the questions that were asked.
     void send();
+    /// For a short first batch that only reads: send() does not wait for the login's reply.
+    void skip_login_check() noexcept { admitted_ = true; }
     /// Ends the connection. No event follows.
     void stop();
 

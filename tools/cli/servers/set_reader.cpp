@@ -132,7 +132,7 @@ void SetReader::clear() {
 
 void ask_for_text(RedisQuestions& questions, const LockSearchOptions& options, std::string_view key,
                   std::string_view last) {
-    if (options.names.empty()) {
+    if (!options.as_client) {
         questions.ask({"GETRANGE", key, "0", last});
     } else {
         questions.ask({"GET", key});
