@@ -88,7 +88,8 @@ def test_the_servers_of_cluster_up_have_no_probation_unless_they_have_crashed(di
         output_of(*cluster, "down")
 
 
-@pytest.mark.parametrize("words", [("nodes",), ("acquire", "x"), ("run", "x", "--", "true"), ("nodes", "--wait-ready", "--json", "--max-ttl", "100ms")])
+@pytest.mark.parametrize("words", [("nodes",), ("acquire", "x"), ("run", "x", "--", "true"), ("run", "x", "--wait", "1m", "--", "true"),
+                                   ("run", "x", "--once-per", "24h", "--", "true"), ("nodes", "--wait-ready", "--json", "--max-ttl", "100ms")])
 def test_a_new_server_works_without_a_word(words):
     with Server(probation=True) as server:
         ended = call(server.uri, *words)

@@ -71,6 +71,7 @@ Result<std::vector<Lock>> lock_of_turn(Result<detail::JobTurn> turn, Taken& take
     return locks;
 }
 
+/// Empty if the locks are free or ours by now, as when the wait was for a new server.
 std::string why_waiting(const Context& context, const RunFlags& flags, LockService& service,
                         Refusals& refusals) {
     if (auto nodes = service.nodes().get()) {
@@ -94,13 +95,17 @@ std::string why_waiting(const Context& context, const RunFlags& flags, LockServi
                " (--wait " + flags.wait + ")";
     }
     std::string name = flags.resource, holder;
+    bool may_have_rival = false;
     for (const std::string& each : flags.names()) {
         const auto seen = service.inspect(each).get();
+        may_have_rival = may_have_rival || !seen;
         // Some of the locks may be ours already.
         if (!seen || seen->held_by.starts_with(env::this_process() + " ")) continue;
+        may_have_rival = may_have_rival || seen->votes > 0 || seen->waiting > 0;
         if (holder.empty()) name = each;
         if (holder.empty()) holder = one_line(seen->held_by);
     }
+    if (!may_have_rival) return {};
     if (leads(context)) {
         return (holder.empty() ? "another machine" : holder) + " leads " + flags.resource +
                " now; waiting to take over";
@@ -212,7 +217,8 @@ std::optional<int> take_locks(const Context& context, const RunPlan& plan, const
             stop.request_stop();
         } else if (!flags.quiet) {
             if (leads(context)) meanwhile.warnings.show();
-            context.notice(why_waiting(context, flags, service, refusals));
+            const std::string why = why_waiting(context, flags, service, refusals);
+            if (!why.empty()) context.notice(why);
         }
     });
     // The last term may have taken a SIGCHLD, and left the wake-up of its loss.
