@@ -176,7 +176,7 @@ TEST_F(NodeStates, a_close_reports_nothing) {
     start();
     const Lock lock = hold();
     stop();
-    auto closing = world_.locks->close();
+    auto closing = world_.locks->close_now();
     EXPECT_THAT(after(1min), IsEmpty());
     EXPECT_TRUE(closing.get());
 }

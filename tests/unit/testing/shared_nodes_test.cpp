@@ -43,7 +43,7 @@ TEST_F(SharedNodes, closing_one_service_leaves_the_other_alone) {
     EXPECT_TRUE(lock.held());
     EXPECT_TRUE(nodes[0].ready());
     EXPECT_TRUE(fails_with(Errc::contended, open().try_acquire("r").get()));
-    EXPECT_TRUE(is_ok(ours.close().get()));
+    EXPECT_TRUE(is_ok(ours.close_now().get()));
     EXPECT_FALSE(nodes[0].ready());
 }
 
