@@ -14,11 +14,18 @@ namespace quorumlock::detail {
 inline constexpr const char* kRestartSection =
     "(see \"When somebody else restarts your servers\" in the manual)";
 
+/// Strict has none, because it ends no quarantine early.
+inline std::string ways_out_of_quarantine(RestartGuard guard) {
+    if (guard == RestartGuard::strict) return {};
+    return std::format(
+        "; if no data was lost, run quorumlock nodes --end-quarantine, or accept the risk of two "
+        "holders: set {} (--restart-guard) to off",
+        spelled("restart_guard"));
+}
+
 /// For the error of a call, which a program may log many times a second.
 inline std::string brief_restart_advice(std::size_t nodes, RestartGuard guard) {
-    std::string text;
-    if (guard != RestartGuard::strict)  // That ends no quarantine early.
-        text = "; if no data was lost, run quorumlock nodes --end-quarantine";
+    const std::string text = ways_out_of_quarantine(guard);
     return nodes > 1 ? std::format("{} {}", text, kRestartSection) : text;
 }
 
@@ -31,11 +38,7 @@ inline std::string restart_advice_text(std::size_t nodes, RestartGuard guard) {
             "next restart or failover {}",
             nodes < 3 ? "use three servers, and " : "", kRestartSection);
     }
-    if (guard == RestartGuard::strict) return text;  // It ends no quarantine early.
-    return std::format(
-        "{}; if no data was lost, run quorumlock nodes --end-quarantine, or accept the risk of two "
-        "holders: set {} (--restart-guard) to off",
-        text, spelled("restart_guard"));
+    return text + ways_out_of_quarantine(guard);
 }
 
 }  // namespace quorumlock::detail

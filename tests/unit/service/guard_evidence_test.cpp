@@ -193,7 +193,7 @@ TEST_F(GuardEvidence, a_try_fails_at_once_with_the_time_left_and_the_ways_out) {
         EXPECT_THAT(error_of((*each)->acquire("r")),
                     AllOf(HasSubstr("may have lost locks"),
                           ::testing::ContainsRegex("no new ones for [0-9.]+ s more"),
-                          HasSubstr("nodes --end-quarantine\n")));
+                          HasSubstr("nodes --end-quarantine"), HasSubstr("to off\n")));
         EXPECT_EQ(took, 0s);
         EXPECT_THAT(finish((*each)->nodes())->front().cause, HasSubstr("to off"));
     }
