@@ -47,6 +47,25 @@ TEST_F(ConnectingServer, a_try_that_one_key_refuses_waits_for_it) {
     EXPECT_TRUE(world.after(10ms, std::move(trying)));
 }
 
+TEST_F(ConnectingServer, so_does_a_try_for_permits) {
+    for (ScriptedNode* node : world.nodes) node->surveys = true;
+    leave(0, 'a', "{s}:0");
+    auto trying = world.open().acquire_slots("s", 2, 2);
+    world.env.advance(800ms);
+    ASSERT_FALSE(trying.done());
+    far().mode = ScriptedNode::Mode::normal;
+    far().change(/*ready_now=*/true, /*settled_now=*/true);
+    EXPECT_TRUE(world.after(10ms, std::move(trying)));
+}
+
+TEST_F(ConnectingServer, the_try_fails_if_it_never_settles) {
+    leave(0, 'a');
+    auto trying = world.open().try_acquire("r");
+    world.env.advance(3200ms);
+    ASSERT_TRUE(trying.done());
+    EXPECT_EQ(trying.get().error().code(), Errc::contended);
+}
+
 TEST_F(ConnectingServer, the_try_fails_when_its_first_connect_does) {
     leave(0, 'a');
     auto trying = world.open().try_acquire("r");
