@@ -12,7 +12,7 @@
 #include "lib/base/list.h"
 #include "lib/base/small_bytes.h"
 #include "lib/env/env.h"
-#include "lib/protocol/split.h"
+#include "lib/protocol/proven_holder.h"
 #include "lib/protocol/waiting.h"
 #include "lib/service/handles/waiter.h"
 #include "lib/service/loop/acquiring/line_place.h"
@@ -48,7 +48,7 @@ class WaitQueue final : public ListHook<WaitQueue>,
     env::Timer& timer() noexcept { return timer_; }
     void forget_errors() noexcept {
         last_error.reset();
-        proven_holder = protocol::kUnnamedParty;
+        holder = {};
         rejected_since.reset();
     }
 
@@ -60,8 +60,7 @@ class WaitQueue final : public ListHook<WaitQueue>,
     SlotSurvey survey;
     /// From the last round that asked all nodes. A caller that gives up gets it (rule A9).
     std::optional<Error> last_error;
-    /// The last party for which a quorum has refused.
-    protocol::Party proven_holder = protocol::kUnnamedParty;
+    protocol::ProvenHolder holder;
     /// Since when the servers refuse this client, as for a wrong password (rule A11).
     std::optional<Instant> rejected_since;
     Applicant applicant{*this};
