@@ -131,6 +131,16 @@ TEST_F(NodeStates, a_flapping_server_is_reported_once_a_minute_and_ends_with_its
     EXPECT_THAT(after(1min), ElementsAre(kLost));
 }
 
+TEST_F(NodeStates, a_long_loss_is_reported_even_just_after_a_short_one) {
+    start();
+    stop();
+    EXPECT_THAT(after(2s), ElementsAre(kLost));
+    start();
+    (void)after(2s);
+    stop();
+    EXPECT_THAT(after(6s), ElementsAre(kLost));
+}
+
 TEST_F(NodeStates, a_restarted_server_is_back_when_its_quarantine_ends) {
     start();
     stop();

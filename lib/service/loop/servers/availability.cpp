@@ -13,8 +13,10 @@ namespace {
 
 /// A shorter absence, such as a reconnect, is reported only if it costs a vote.
 constexpr Nanos kBriefAbsence = std::chrono::seconds(1);
-/// A server that fails now and then is reported at most once in this time.
+/// A server that fails now and then is reported at most once in this time, unless it stays away for
+/// kLongAbsence.
 constexpr Nanos kLossReportPause = std::chrono::minutes(1);
+constexpr Nanos kLongAbsence = std::chrono::seconds(5);
 /// An idle service does not learn that a refusal has ended, and must not stay unready forever.
 constexpr Nanos kRefusalLasts = std::chrono::seconds(30);
 
@@ -84,7 +86,8 @@ void Availability::review(int index, bool has_missed_a_vote) {
     if (!server.absence) server.absence = Absence{.began = now, .due = now + kBriefAbsence};
     Absence& absence = *server.absence;
     if (absence.is_reported) return;
-    if (now >= server.quiet_until) {
+    const Instant quiet_until = std::min(server.quiet_until, absence.began + kLongAbsence);
+    if (now >= quiet_until) {
         const nodes::NodeStatus status = node.status();
         const bool is_starting =
             (!node.settled() || status.on_probation) && now < absence.began + longest_start_;
@@ -99,7 +102,7 @@ void Availability::review(int index, bool has_missed_a_vote) {
             return report(index, /*ready=*/false, cause.text);
         }
     }
-    const Instant next = std::max(absence.due, server.quiet_until);
+    const Instant next = std::max(absence.due, quiet_until);
     if (!timer_.armed() || next < timer_.when()) env_.arm(timer_, next);
 }
 

@@ -46,7 +46,7 @@ class Availability {
     struct Server {
         std::optional<Refusal> refusal;
         std::optional<Absence> absence;
-        Instant quiet_until = Instant::min();  ///< No further loss is reported before this.
+        Instant quiet_until = Instant::min();  ///< No further short loss is reported before this.
     };
 
     Server& at(int node) { return servers_[static_cast<std::size_t>(node)]; }
