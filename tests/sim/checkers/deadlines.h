@@ -18,7 +18,7 @@ struct Watch {
     std::int64_t due = 0;  ///< By the process's clock.
     Time stolen = 0;       ///< Time for which the process could not run, when `due` was set.
     bool open = false;
-    bool has_lock = false;  ///< It is a call on a lock that the program has.
+    bool has_lock = false;  ///< It is a call on a lock that the program has, or a release.
     Nanos lingers{0};       ///< Rule R6: for how long its work may outlast a close.
     /// For a call without a deadline: when it began. It may wait for new connections for 2 s after
     /// a pause of its process (rule A13).

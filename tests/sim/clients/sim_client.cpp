@@ -383,6 +383,7 @@ void SimClient::release_by_token() {
     call("release by token", resource_);
     watch_ = watch("release by token",
                    service_.first_connections() + service_.call_limit(service_.options().max_ttl));
+    watch_->has_lock = true;
     allow_recheck();
     const std::string& name = plan_.resources[static_cast<std::size_t>(resource_)];
     lock_->detach();

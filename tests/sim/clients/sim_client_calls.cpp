@@ -97,6 +97,7 @@ void SimClient::use_a_token() {
     watch_ = watch("use of a token",
                    service_.first_connections() +
                        service_.call_limit(way < 4 ? ttl : service_.options().max_ttl));
+    watch_->has_lock = way >= 4;
     allow_recheck();
     const Time called = process_.world().now();
     use_token(attempt, way, ttl).then(guarded([=, this](const Result<void>& result) {

@@ -37,6 +37,20 @@ struct WorkWorld : ServiceWorld {
     }
 };
 
+TEST(Work, a_release_by_token_ends_a_lock_before_or_after_a_close) {
+    WorkWorld world;
+    const Lock before = world.take("before", detail::Use::handle);
+    const Lock after = world.take("after", detail::Use::handle);
+    bool ended = false;
+    detail::ServiceRef(*world.locks).when_closed([&] { ended = true; });
+    EXPECT_TRUE(world.after(0s, world.locks->release("before", before.token())));
+    ASSERT_TRUE(world.close(WorkWorld::Kind::by_user));
+    EXPECT_FALSE(ended);
+    EXPECT_TRUE(world.after(10ms, world.locks->release("after", after.token())));
+    EXPECT_EQ(world.holding("after"), 0);
+    EXPECT_TRUE(ended);
+}
+
 TEST(Work, outlasts_a_close_and_the_service_ends_with_it) {
     WorkWorld world;
     Lock bare = world.take("bare", detail::Use::handle);

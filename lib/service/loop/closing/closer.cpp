@@ -152,8 +152,8 @@ bool Closer::is_for_work(const OperationState& operation) const {
             return operation.marks->request.of_running_job;
         case Target::name:
             if (operation.verb != Verb::release_token) break;
-            // The work that a shutdown waits for may end with a release by token (rule R10).
-            return causes_.shutdown && held_.lingers();
+            // The program may give its last locks up by their tokens (rule R6).
+            return held_.lingers();
         case Target::life:
         case Target::service:
         case Target::nodes:

@@ -40,6 +40,10 @@ bool is_due(const Lease& lease, Instant now) {
     return now >= std::min(lease.renew_at, lease.confirm_at);
 }
 bool is_in_use(const Lease& lease) { return lease.is_tracked && lease.use() != Use::closed; }
+/// A release that is still open may fail, so this is true only once the hold's end is reported.
+bool is_released_by_token(const Lease& lease) {
+    return lease.released_by_token && lease.held_since == Instant::max();
+}
 bool was_held_at(const Lease& lease, Instant time) {
     return lease.is_tracked && time < lease.validity_end();
 }
@@ -476,7 +480,7 @@ bool HeldLocks::linger(const Closing& how, env::Timer& ended) {
     lingered_ = &ended;
     for (Lease* lease = leases_.first(); lease != nullptr; lease = List<Lease>::next(*lease)) {
         const bool is_spared = how.may_linger() && lease->is_tracked;
-        lease->settle_use(is_spared ? Use::work : Use::closed);
+        lease->settle_use(is_spared && !is_released_by_token(*lease) ? Use::work : Use::closed);
         if (!is_spared || !is_in_use(*lease)) continue;
         ++lingering_;
         if (!lease->is_term) continue;
