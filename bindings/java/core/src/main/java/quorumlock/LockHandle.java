@@ -197,8 +197,8 @@ public final class LockHandle implements AutoCloseable {
     }
 
     /**
-     * If an exit or closing the service releases this lock within {@code time} from now, the servers keep it for the rest of that time.
-     * Where {@link #releaseAfter} would refuse that, it stays until it expires. Your own release is not affected.
+     * If an exit or {@link LockService#closeNow()} releases this lock within {@code time} from now, the servers keep it for the rest of
+     * that time. Where {@link #releaseAfter} would refuse that, it stays until it expires. Your own release is not affected.
      */
     public void keepAtExit(Duration time) {
         long given = Arguments.time("time", time);
