@@ -44,7 +44,7 @@ def internal_functions() -> set[str]:
     """The free functions that the public headers have in the namespace `detail`."""
     headers = "".join(path.read_text(encoding="utf-8") for path in (ROOT / "include").rglob("*.h"))
     blocks = re.findall(r"(?ms)^namespace detail \{\n(?![^\n]*\n\}\n)(.*?)^\}  // namespace detail", headers)
-    return set(re.findall(r"(?m)^[\w\[][^(\n]* (\w+)\(", "".join(blocks)))
+    return set(re.findall(r"(?m)^[\w\[][^(\n]* (\w+)\(", re.sub("//.*", "", "".join(blocks))))
 
 
 def shown(browser, page, folder):
