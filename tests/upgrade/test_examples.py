@@ -20,6 +20,14 @@ BESIDE = {  # Programs that start the server that an example needs, and then the
 }
 
 
+def apply_upgrade_steps(examples):
+    """The examples of fencing wait for a lock to expire, so the changelog tells them to turn its renewal off."""
+    writer = examples / "late_writer.h"
+    text, count = re.subn(r"(\.wait = \d+s)\}", r"\1, .renew = false}", writer.read_text())
+    assert count > 0
+    writer.write_text(text)
+
+
 def is_still_an_example(path):
     """Then the build compiles this very text, and it is a test already."""
     today = ROOT / "examples" / path.name
@@ -45,7 +53,9 @@ def check(source, compile_, link, work):
 
 
 def test_the_examples_compile_and_run(directory):
-    sources = sorted((releases.sources() / "examples").glob("*.cpp"))
+    examples = shutil.copytree(releases.sources() / "examples", directory / "examples")
+    apply_upgrade_steps(examples)
+    sources = sorted(examples.glob("*.cpp"))
     assert len(sources) >= 20, sources
     chosen = [source for source in sources if not is_still_an_example(source)]
     (directory / "common.h").write_text("".join(f"#include <{name}>\n" for name in COMMON))
